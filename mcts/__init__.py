@@ -3,6 +3,7 @@
 from mcts.base import KeptSubtrees, Model, ModelOutput, RootOutput, SearchOutput, Selection
 from mcts.chance import AfterstateOutput, AlternatingModel, StochasticModel
 from mcts.counter_random import draw_keys
+from mcts.leaves import LeafSearch, LeafSettings
 from mcts.policies import SearchSettings, draw_noise, select_actions
 from mcts.sampled import SampledModel, SampledTarget
 from mcts.sampled_box import SquashedGaussianSampler
@@ -16,6 +17,8 @@ __all__ = [
     "CategoricalSampler",
     "FactoredSampler",
     "KeptSubtrees",
+    "LeafSearch",
+    "LeafSettings",
     "Model",
     "ModelOutput",
     "RootOutput",

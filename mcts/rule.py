@@ -55,7 +55,8 @@ class RuleCalls:
             ),
             self._schedule,
         )
-        self._shared = constants, tree.arrays
+        self.shared = constants, tree.arrays
+        """The first arguments of the kernels."""
 
     def prepare(self, num_planned: IntArray) -> None:
         """Write the sequential halving schedules for the budgets `num_planned` `[B]` (Gumbel)."""
@@ -73,7 +74,7 @@ class RuleCalls:
 
         Its first `num_rows` row indices must already be set.
         """
-        self._threads.call(self._kernels[0], num_rows, *self._shared, selection)
+        self._threads.call(self._kernels[0], num_rows, *self.shared, selection)
 
     def step(
         self, num_entries: int, model_output: ModelArrays, selection: IntArray, following: IntArray
@@ -83,7 +84,7 @@ class RuleCalls:
         Both are `[4, B]`. Returns the first entry with a non-finite output, or NO_FAULT.
         """
         fault: int = self._threads.call(
-            self._kernels[1], num_entries, *self._shared, model_output, selection, following
+            self._kernels[1], num_entries, *self.shared, model_output, selection, following
         )
         return fault
 
@@ -92,7 +93,7 @@ class RuleCalls:
     ) -> None:
         """Lower `num_planned` `[B]` to `num_made` for active rows whose best action is decided."""
         self._threads.call(
-            self._kernels[2], num_entries, *self._shared, num_made, selection, num_planned
+            self._kernels[2], num_entries, *self.shared, num_made, selection, num_planned
         )
 
     def summarise(self, output: SearchOutput) -> None:
@@ -100,7 +101,7 @@ class RuleCalls:
         self._threads.call(
             self._kernels[3],
             len(output.num_simulations),
-            *self._shared,
+            *self.shared,
             tuple(getattr(output, field.name) for field in fields(output)),
         )
 

@@ -161,14 +161,19 @@ class Search:
             self._threads.call(
                 reuse.attach_kept_children, num_rows, self._is_gumbel, self._has_chance, tree.arrays
             )
-            planned[:] = np.maximum(1, planned - tree.num_kept)
+        self._start(planned)
+        self._is_begun = True
+
+    def _start(self, planned: IntArray) -> None:
+        """Select the first edges of the initialized roots, whose budgets are `planned` `[B]`."""
+        num_rows = len(planned)
+        planned[:] = np.maximum(1, planned - self.tree.num_kept)
         self._rule.prepare(planned)
         self._num_steps = 0
         self._next_end = int(planned.min())
         self._selection[0, :num_rows] = self._following[0, :num_rows] = self._all_rows[:num_rows]
         self._resize_selections(num_rows)
         self._rule.start(num_rows, self._selection)
-        self._is_begun = True
 
     def select(self) -> Selection | None:
         """Return the next edge to evaluate for each active row, or None if all rows are done.
@@ -235,7 +240,7 @@ class Search:
             best_action=np.empty(num_rows, np.int32),
             best_value=np.empty(num_rows, self._dtype),
             depth=np.empty(num_rows, self._dtype),
-            num_simulations=np.minimum(self._num_planned[:num_rows], self._num_steps),
+            num_simulations=self._num_made(),
         )
         self._rule.summarise(output)
         is_finite = np.isfinite(output.value) & np.isfinite(output.policy).all(axis=1)
@@ -244,6 +249,9 @@ class Search:
             raise ValueError(f"row {row}: the model's rewards and values overflow {self._dtype}")
         return output
 
+    def _num_made(self) -> IntArray:
+        return np.minimum(self._num_planned[: self._num_rows], self._num_steps)
+
     def keep_subtrees(
         self,
         actions: npt.NDArray[np.integer],
@@ -251,7 +259,7 @@ class Search:
     ) -> KeptSubtrees:
         """Make the subtree under each played action the new tree, for `begin(kept=True)`.
 
-        `result` is unavailable after this call until the next `begin`.
+        Call it again to follow a further move. `result` is unavailable until the next `begin`.
 
         Args:
             actions: `[B]` action played in each row. With -1 or an unvisited action, the row starts
@@ -262,7 +270,7 @@ class Search:
         Returns:
             The node mapping. The model must move its hidden states accordingly.
         """
-        if not self._is_begun:
+        if not (self._is_begun or self._is_kept):
             raise RuntimeError("Search.keep_subtrees requires a search started with Search.begin")
         check_shape("actions", actions, (self._num_rows,))
         check_integers("actions", actions, -1, self.num_actions - 1, "where -1 starts a new tree")

@@ -178,6 +178,21 @@ class Tree:
         return self._from_children(self._edge(0), np.zeros_like(self._free))
 
     @property
+    def edge_q(self) -> FloatArray:
+        """`[rows, nodes]` the entry of `child_q` for the edge that leads to each node."""
+        return self._edge(0)
+
+    @property
+    def edge_priors(self) -> FloatArray:
+        """`[rows, nodes]` the entry of `priors` for the edge that leads to each node."""
+        edges = self._edge(PRIOR_OFFSET)
+        if self.holds_logits:
+            parents = self.parents
+            rows, nodes = np.nonzero(parents >= 0)
+            edges[rows, nodes] = self.priors[rows, parents[rows, nodes], self.actions[rows, nodes]]
+        return edges
+
+    @property
     def priors(self) -> FloatArray:
         """`[rows, nodes, A]` prior probabilities, including root noise.
 

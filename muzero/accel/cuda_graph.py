@@ -176,11 +176,16 @@ class GraphEvaluator:
         self._modules, self._device = modules, device
         self.memory_shape, self.memory_dtype = modules.memory_shape, modules.memory_dtype
         self._sizes = row_counts(batch_size)
-        self._capture = capture or self._capture_graph
+        self._capture = capture
         self._steps: dict[tuple[Step, int], StaticStep] = {}
         self._roots: dict[tuple[object, ...], StaticRoots] = {}
         self._stream = torch.cuda.Stream(device) if device.type == "cuda" else None
         self._pool = torch.cuda.graph_pool_handle() if device.type == "cuda" else None
+
+    def for_another_slab(self) -> "GraphEvaluator":
+        """Return an evaluator with the same weights, and graphs of its own."""
+        size = self._sizes[-1]
+        return type(self)(self._modules, self._device, batch_size=size, capture=self._capture)
 
     def load(self, state: Mapping[str, Tensor]) -> None:
         """Load a training network's state dict and wait for the copy to finish."""
@@ -197,7 +202,7 @@ class GraphEvaluator:
             size = self._size_for(len(observation))
             key = size, observation.dtype, observation.shape[1:]
             if key not in self._roots:
-                self._roots[key] = StaticRoots(self._modules, size, observation, self._capture)
+                self._roots[key] = StaticRoots(self._modules, size, observation, self._record)
             return self._roots[key].run(observation, slab, rows)
 
     @torch.inference_mode()
@@ -215,7 +220,7 @@ class GraphEvaluator:
         with self._on_stream():
             step = self._steps.get((function, size))
             if step is None:
-                step = StaticStep(function, size, slab, rows, self._capture)
+                step = StaticStep(function, size, slab, rows, self._record)
                 self._steps[function, size] = step
             output = step.run(rows)
             if self._stream is not None:
@@ -231,6 +236,9 @@ class GraphEvaluator:
         # Wait for pending work on the caller's stream, such as moving latents.
         self._stream.wait_stream(torch.cuda.current_stream(self._device))
         return torch.cuda.stream(self._stream)
+
+    def _record(self, step: Callable[[], None]) -> Callable[[], None]:
+        return (self._capture or self._capture_graph)(step)
 
     def _capture_graph(self, step: Callable[[], None]) -> Callable[[], None]:
         graph = torch.cuda.CUDAGraph()

@@ -1,5 +1,6 @@
 """`muzero-play`: play against a trained agent, or watch it, in the terminal or a browser."""
 
+import math
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -48,7 +49,11 @@ class PlayArguments:
     strength: str = "strong"
     """Playing strength of the agent: `easy`, `medium` or `strong`."""
     simulations: int | None = None
-    """Simulations per move; null uses the run's setting, or up to 800 with `uci`."""
+    """Simulations per move; null uses the run's setting, or what an engine's clock allows."""
+    seconds: float | None = None
+    """Time per move in a board game. With `evaluation.play_leaves`, it replaces the run's number
+    of simulations.
+    """
     checkpoint: str = "auto"
     """`newest`, `best` (by the evaluations during training), or `auto`: the newest, unless the
     best outplayed it at the end of training.
@@ -91,8 +96,15 @@ def _play(arguments: PlayArguments, overrides: list[str], engine_output: TextIO 
     from muzero.runtime.players import load_config_for_inference, open_checkpoint, selects_best
 
     check_checkpoint(arguments.checkpoint, arguments.step)
+    if arguments.seconds is not None and arguments.simulations is not None:
+        raise ValueError("give either seconds or simulations; time_limit limits the latter's time")
     if arguments.chance_seed < 0:
         raise ValueError(f"chance_seed={arguments.chance_seed} must be at least 0")
+    if arguments.seconds is not None and not 0.0 < arguments.seconds <= arguments.time_limit:
+        raise ValueError(
+            f"seconds={arguments.seconds:g} must be above 0, and at most "
+            f"time_limit={arguments.time_limit:g}"
+        )
     configure_torch(arguments.threads)
     run_dir = run_folder(arguments.run)
     config = load_config_for_inference(run_dir, overrides)
@@ -127,13 +139,14 @@ def play_with_search(
         config.evaluation.graph_simulations = 0
     analyst = Analyst(builder, RunCheckpoints(run_dir), time_limit=arguments.time_limit)
     if engine_output is not None and arguments.uci:
-        _serve_uci(analyst, step, arguments.simulations, engine_output)
+        _serve_uci(analyst, step, arguments, engine_output)
         return
-    summary = (
-        f"{config.env.name}, learner step {step}, {simulations} simulations per move; run {run_dir}"
+    effort = (
+        f"{simulations} simulations" if arguments.seconds is None else f"{arguments.seconds:g} s"
     )
+    summary = f"{config.env.name}, learner step {step}, {effort} per move; run {run_dir}"
     if engine_output is not None:
-        _serve_gtp(analyst, step, simulations, engine_output, summary)
+        _serve_gtp(analyst, step, simulations, arguments, engine_output, summary)
         return
     seed = arguments.chance_seed
     session: Session | Episode
@@ -149,6 +162,11 @@ def play_with_search(
                 num_simulations=simulations,
                 seed=seed,
                 strength=arguments.strength,
+                seconds=arguments.seconds,
+            )
+        elif arguments.seconds is not None:
+            raise ValueError(
+                "seconds=... is for games that you play; use simulations or time_limit"
             )
         else:
             session = Episode(analyst, step=step, num_simulations=simulations, seed=seed)
@@ -178,7 +196,7 @@ def play_with_seats(
     from muzero.play.seats import SeatSession, play_in_terminal
 
     defaults, env = PlayArguments(), builder.config.env
-    for name in ("gtp", "uci", "strength"):
+    for name in ("gtp", "uci", "strength", "seconds"):
         if getattr(arguments, name) != getattr(defaults, name):
             raise ValueError(f"{name}=... is not supported for a game with seats; omit it")
     agent = builder.agent(1, arguments.simulations)
@@ -195,7 +213,12 @@ def play_with_seats(
 
 
 def _serve_gtp(
-    analyst: "Analyst", step: int, simulations: int, output: TextIO, summary: str
+    analyst: "Analyst",
+    step: int,
+    simulations: int,
+    arguments: PlayArguments,
+    output: TextIO,
+    summary: str,
 ) -> None:
     from muzero.config.schema import OpenSpielConfig
     from muzero.envs.open_spiel.loading import load_game
@@ -206,14 +229,21 @@ def _serve_gtp(
     if not isinstance(env, OpenSpielConfig):
         raise ValueError(f"GTP supports go, othello and hex, but the run plays {env.name}")
     try:
-        engine = agent_engine(analyst, load_game(env), step, simulations)
+        engine = agent_engine(
+            analyst,
+            load_game(env),
+            step,
+            simulations,
+            seconds=arguments.seconds or math.inf,
+            uses_clock=arguments.simulations is None,
+        )
     except RequestError as error:
         raise ValueError(str(error)) from error
     print(summary, file=sys.stderr, flush=True)
     engine.serve(_input_lines(), output)
 
 
-def _serve_uci(analyst: "Analyst", step: int, simulations: int | None, output: TextIO) -> None:
+def _serve_uci(analyst: "Analyst", step: int, arguments: PlayArguments, output: TextIO) -> None:
     from muzero.config.schema import OpenSpielConfig
     from muzero.envs.open_spiel.games.chess_moves import is_chess
     from muzero.envs.open_spiel.loading import load_game
@@ -223,8 +253,16 @@ def _serve_uci(analyst: "Analyst", step: int, simulations: int | None, output: T
     env = analyst.builder.config.env
     if not isinstance(env, OpenSpielConfig) or not is_chess(game := load_game(env)):
         raise ValueError(f"UCI supports only standard chess, but the run plays {env.name}")
-    count = DEFAULT_SIMULATIONS if simulations is None else simulations
-    engine = Engine(game.new_initial_state(), partial(analyst.analyse, step=step), count, output)
+    seconds = arguments.seconds or math.inf
+    count = arguments.simulations
+    engine = Engine(
+        game.new_initial_state(),
+        partial(analyst.analyse, step=step),
+        analyst.simulations_for(DEFAULT_SIMULATIONS, seconds) if count is None else count,
+        output,
+        is_anytime=analyst.is_anytime,
+        seconds=seconds,
+    )
     try:
         engine.serve(_input_lines())
     except RequestError as error:

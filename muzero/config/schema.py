@@ -274,6 +274,11 @@ class EvaluationConfig:
     episode, in addition to `num_simulations` for each move. Evaluations during training use at most
     4,096. 0 uses the tree search.
     """
+    play_leaves: int = limited(0, Range(0, 256))
+    """In a two-player game without chance: the leaves per network call of the
+    [search for play](search.md#search-for-play), which `Agent.choose`, `muzero-play` and the
+    engines use. 0 uses the search of training, as batches of games always do.
+    """
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
     `perfect` (small games; connect four with the extra `solver`), a GTP engine for Go, Othello or

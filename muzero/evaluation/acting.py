@@ -10,12 +10,13 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from mcts import Model, Search
+from mcts import Model, Search, Tree
 from mcts.base import BoolArray, FloatArray, RootOutput, SearchOutput
 from muzero.envs.actions import ActionArray, ActionSpec
 from muzero.envs.states import State
 from muzero.envs.task.loops import NO_STATE, Keys
 from muzero.evaluation.noise import ChoiceNoise
+from muzero.evaluation.play_search import Line, PlaySearch
 from muzero.evaluation.repeats import move_keys, with_moves, with_repeat_cost
 from muzero.inference.local import LocalModel
 from muzero.inference.revisits import make_revisit_cost, no_memories
@@ -46,6 +47,13 @@ class Memory:
     """Of the weights that made the plan."""
 
 
+class Single(NamedTuple):
+    """The arguments of `PlaySearch.run` that only a lone position has."""
+
+    line: Line | None
+    num_simulations: int
+
+
 class Searched(NamedTuple):
     """The result for the positions that the network or the tree search has decided."""
 
@@ -53,7 +61,10 @@ class Searched(NamedTuple):
     legal: BoolArray
     """`[B, A]` of the search's candidates."""
     output: SearchOutput | None
-    """None if there is no search."""
+    tree: Tree | None
+    """Both are None if there is no search. The next search overwrites the tree."""
+    proof: tuple[float, int] | None = None
+    """See `LeafSearch.proof`."""
 
 
 class Decision(NamedTuple):
@@ -101,6 +112,7 @@ class Actor:
         self.search = search
         self.noise = noise
         self.planner: Planner | None = None
+        self.play_search: PlaySearch | None = None
         self.choose_directly: Callable[[FloatArray, BoolArray], ActionArray] = actions.most_likely
         self.effort = Effort()
         settings = None if search is None else search.settings
@@ -125,6 +137,7 @@ class Actor:
         *,
         is_due: Callable[[], bool] | None = None,
         explains: bool = False,
+        single: Single | None = None,
     ) -> Decision:
         """Chooses among the `legal` actions `[B, A]` at the observations `[B, *O]`.
 
@@ -134,6 +147,7 @@ class Actor:
                 earlier states.
             is_due: Ends the searches once it returns True.
             explains: Whether planned moves also get a tree, which is restricted to them.
+            single: Given for a lone position, which then gets the `play_search` if there is one.
         """
         if not legal.any(axis=1).all():
             raise ValueError(
@@ -145,6 +159,13 @@ class Actor:
         actions = self._actions.zeros(len(legal))
         values = np.zeros(len(legal), np.float32)
         visited = np.stack([x.visited for x in memories]) if memories else no_memories(len(legal))
+
+        if single is not None and self.play_search is not None:
+            root, output = self.play_search.run(observation, legal, states, *single, is_due)
+            self._count(output)
+            search = self.play_search.search
+            searched = Searched(root, legal, output, search.tree, search.proof())
+            return Decision(output.best_action, output.value, searched, visited)
 
         is_open = np.ones(len(legal), np.bool_)
         if memories and self.follows_plans:
@@ -213,7 +234,7 @@ class Actor:
             visited = self._revisits.begin(visited, root.value)
 
         if self.search is None:
-            searched = Searched(root, legal, None)
+            searched = Searched(root, legal, None, None)
             actions = self.choose_directly(root.prior_logits, legal)
         else:
             searched = self._search_tree(self.search, root, legal, is_due)
@@ -241,6 +262,9 @@ class Actor:
             if is_due is not None and is_due():
                 break
         output = self.noise.choose(search.settings, search.result(), legal)
-        self.effort.searches += len(legal)
+        self._count(output)
+        return Searched(root, legal, output, search.tree)
+
+    def _count(self, output: SearchOutput) -> None:
+        self.effort.searches += len(output.value)
         self.effort.simulations += int(output.num_simulations.sum())
-        return Searched(root, legal, output)

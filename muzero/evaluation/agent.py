@@ -4,6 +4,8 @@ Shapes: `B` positions, `A` actions, `*O` shape of an observation.
 """
 
 import logging
+import math
+import time
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from copy import deepcopy
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
@@ -17,11 +19,12 @@ from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.seats import masked_softmax
 from muzero.envs.states import STATE, State
-from muzero.evaluation.acting import Actor, Effort, Memory
+from muzero.evaluation.acting import Actor, Effort, Memory, Single
 from muzero.evaluation.choice import Choice, Frames
 from muzero.evaluation.explaining import planned_choice, searched_choice
 from muzero.evaluation.histories import MOST_EPISODES, Histories
 from muzero.evaluation.noise import ChoiceNoise
+from muzero.evaluation.play_search import MAX_SIMULATIONS
 from muzero.evaluation.translator import (
     PREVIOUS_ACTION,
     Positions,
@@ -190,6 +193,7 @@ class Agent:
         *,
         previous_action: Any = None,
         env: "gymnasium.Env[Any, Any] | None" = None,
+        seconds: float | None = None,
     ) -> Choice:
         """Chooses the move for one position, and returns it with the search statistics.
 
@@ -207,6 +211,8 @@ class Agent:
                 one that this method last returned.
             env: For `search.dynamics=rules`, the Gymnasium environment that returned the
                 observation, unless it is from `make_env`. The search steps copies of it.
+            seconds: The time to search for. With `evaluation.play_leaves`, it replaces the number
+                of simulations, up to 10,000. Other searches also end at their usual number.
 
         Raises:
             ValueError: The position is not from the agent's environment or has no legal action.
@@ -216,6 +222,9 @@ class Agent:
                 "this agent has no environment: load one with muzero.load_agent, or call act with "
                 "a batch"
             )
+        if seconds is not None and not seconds > 0.0:
+            raise ValueError(f"seconds={seconds}: must be above 0, or None for no time limit")
+        deadline = time.monotonic() + (seconds or math.inf)
         if previous_action is None:
             previous_action = self._previous_action
         info = {**(info or {}), PREVIOUS_ACTION: previous_action}
@@ -229,7 +238,15 @@ class Agent:
             raise ValueError("there is no legal action here: the episode is over")
         observation = self.frames.see(seen.observation[0])
         (memory,) = self._recall([None])
-        decision = self.actor.decide(observation, legal, seen.states, [memory])
+        budget = 0 if self.settings is None else self.settings.num_simulations
+        decision = self.actor.decide(
+            observation,
+            legal,
+            seen.states,
+            [memory],
+            is_due=None if seconds is None else lambda: time.monotonic() >= deadline,
+            single=Single(seen.line, budget if seconds is None else max(budget, MAX_SIMULATIONS)),
+        )
         if decision.searched is None:
             choice = planned_choice(self.actor, self.translator, memory.plan.moves, legal[0])
         else:
@@ -239,10 +256,12 @@ class Agent:
         return choice
 
     def reset(self) -> None:
-        """Clears its frames, visited states and plans. Call it at the start of an episode."""
+        """Clears its frames, visited states, plans and tree. Call it before each episode."""
         self._memories.clear()
         if self.actor.planner is not None:
             self.actor.planner.forget()
+        if self.actor.play_search is not None:
+            self.actor.play_search.forget()
         self.frames.forget()
         if self.histories is not None:
             self.histories.clear()

@@ -17,9 +17,9 @@ def searched_choice(
 ) -> Choice:
     """Presents the result of the tree search, or of the policy."""
     assert decision.searched is not None
-    root, legal, output = decision.searched
+    root, legal, output, searched, _ = decision.searched
     tree = None
-    if actor.search is None or output is None:
+    if searched is None or output is None:
         slots = np.flatnonzero(legal[0] & (not spec.is_row))
         actions = slots  # without a search, candidate indices are the actions themselves
         policy: FloatArray = masked_softmax(root.prior_logits, legal)
@@ -28,10 +28,10 @@ def searched_choice(
         actions = actor.slots.first_row(slots)
         policy = output.policy
         tree = SavedTree.of(
-            actor.search.tree,
+            searched,
             first_action=translator.first_action,
             unit=translator.unit,
-            rows=actor.slots.rows_of(actor.search.tree),
+            rows=actor.slots.rows_of(searched),
             named=translator.named,
         )
 

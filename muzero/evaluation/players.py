@@ -32,6 +32,7 @@ from muzero.envs.open_spiel.returns import returns_of
 from muzero.envs.stacking import as_stacks
 from muzero.evaluation.agent import BatchedAgent
 from muzero.evaluation.exact import TOLERANCE, ExactValues, check_kind
+from muzero.evaluation.play_search import Line
 from muzero.evaluation.translator import Positions, action_key
 from muzero.host.engine_command import PYTHON
 
@@ -225,6 +226,15 @@ class AgentPlayer:
         """Returns the `[B, A]` legal action masks, in the network's numbering."""
         return self._frames.legal(states)
 
+    def line(self, state: Any) -> Line:
+        """Returns the name by which a `PlaySearch` finds a position in its last tree."""
+        if is_gym_position(state):
+            return tuple(state.history())
+        game = state.get_game()
+        start = str(game), state.start_fen() if is_chess(game) else None
+        moves = np.array([(x.action, x.player) for x in state.full_history()], np.int32)
+        return start, *self.numbering.actions(*moves.reshape(-1, 2).T).tolist()
+
     def observations(self, states: Sequence[GameState]) -> npt.NDArray[Any]:
         """Returns stacked observations `[B, *O]`, oldest first, padded with the first frame."""
         if self.num_frames == 1:
@@ -298,7 +308,7 @@ class StatesTranslator:
                 "games return with the observation, with its state, or a pyspiel.State in place "
                 "of the observation"
             )
-        return self.positions([state])
+        return self.positions([state])._replace(line=self._player.line(state))
 
     def _check(self, states: Sequence[pyspiel.State]) -> None:
         games = {str(game): game for game in (state.get_game() for state in states)}

@@ -74,12 +74,8 @@ class SavedTree:
                 `names`.
         """
         parent, action = tree.parents[row].copy(), tree.actions[row].copy()
-        (edges,) = np.nonzero(parent >= 0)
         # With chance nodes, actions and outcomes alternate, starting with actions at the root.
         is_outcome = (parent >= 0) & tree.has_chance & (tree.depths[row] % 2 == 0)
-        prior, q = np.zeros((2, len(parent)), tree.values.dtype)
-        prior[edges] = tree.priors[row][parent[edges], action[edges]]
-        q[edges] = tree.child_q[row][parent[edges], action[edges]]
         moves = np.flatnonzero((parent >= 0) & ~is_outcome)
         names: dict[int, Any] = {}
         if named is not None and len(moves):
@@ -95,8 +91,8 @@ class SavedTree:
             network_value=tree.raw_values[row] * unit,
             reward=tree.rewards[row] * unit,
             discount=tree.discounts[row].copy(),
-            prior=prior,
-            q=q * unit,
+            prior=tree.edge_priors[row],
+            q=tree.edge_q[row] * unit,
             rows=rows,
             names=names,
         )

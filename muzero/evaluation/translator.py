@@ -3,7 +3,7 @@
 Shapes: `B` positions, `A` actions, `*O` shape of an observation.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, NamedTuple, Protocol
 
 import numpy as np
@@ -31,6 +31,8 @@ class Positions(NamedTuple):
     """Converts between the caller's action numbers and the network's, which `legal` uses."""
     to_play: IntArray | int = 0
     """`[B]` players to move, for `numbering`."""
+    line: Sequence[Hashable] | None = None
+    """The `Line` of a lone position, if it shows its history."""
 
 
 class Translator(Protocol):

@@ -5,6 +5,7 @@ Shapes: `B` batch size, `*O` observation shape.
 
 import logging
 from collections.abc import Mapping
+from copy import copy
 from typing import Any
 
 import numpy as np
@@ -84,15 +85,32 @@ class LocalModel(NetworkModel):
             num_threads=num_threads,
         )
         """Backend that runs the network."""
-        self.slab = torch.zeros(
-            batch_size * num_nodes + self.evaluator.num_spare_rows,
+        self.slab = self._new_slab(batch_size)
+        """Latent cache in the evaluator's format. Tree `b` starts at index `b * num_nodes`."""
+        self._first_node = np.arange(batch_size, dtype=np.int64) * num_nodes
+        self._rows: dict[int, Rows] = {}
+
+    def _new_slab(self, num_trees: int) -> Tensor:
+        return torch.zeros(
+            num_trees * self.num_nodes + self.evaluator.num_spare_rows,
             *self.evaluator.memory_shape,
             dtype=self.evaluator.memory_dtype,
             device=self.device,
         )
-        """Latent cache in the evaluator's format. Tree `b` starts at index `b * num_nodes`."""
-        self._first_node = np.arange(batch_size, dtype=np.int64) * num_nodes
-        self._rows: dict[int, Rows] = {}
+
+    @explain_out_of_memory(SEARCH_ADVICE)
+    def single_tree(self, num_nodes: int) -> "LocalModel":
+        """Return a model with one tree of its own, and up to `batch_size` of its edges per call.
+
+        It shares this model's weights, also after `load`.
+        """
+        single = copy(self)
+        if isinstance(self.evaluator, GraphEvaluator):
+            single.evaluator = self.evaluator.for_another_slab()
+        single.num_nodes = num_nodes
+        single.slab = single._new_slab(1)
+        single._first_node = self._first_node[:1]
+        return single
 
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
         """Load a training network's state dict and record its version."""

@@ -243,19 +243,31 @@ class NetworkRulesModel(RulesModel):
     Replaces `LocalModel` in self-play and agents.
 
     Args:
-        network: Determines the batch size. It needs only `num_nodes=1`.
+        network: It needs only `num_nodes=1`.
         num_nodes: Number of nodes per tree.
+        batch_size: Number of trees; None uses the network's.
     """
 
-    def __init__(self, rules: GameRules, network: LocalModel, *, num_nodes: int) -> None:
+    def __init__(
+        self,
+        rules: GameRules,
+        network: LocalModel,
+        *,
+        num_nodes: int,
+        batch_size: int | None = None,
+    ) -> None:
         super().__init__(
             rules,
             NetworkValuation(network),
-            batch_size=network.batch_size,
+            batch_size=batch_size or network.batch_size,
             num_nodes=num_nodes,
             discount=network.discount,
         )
         self.network = network
+
+    def single_tree(self, num_nodes: int) -> "NetworkRulesModel":
+        """Return a model with the same network, and one tree of its own."""
+        return NetworkRulesModel(self.rules, self.network, num_nodes=num_nodes, batch_size=1)
 
     @property
     def version(self) -> int:

@@ -24,7 +24,7 @@ class Analysis:
     planned: int
     """Number of simulations requested."""
     made: int
-    """Number of simulations run; fewer than `planned` if the time limit was reached."""
+    """Visits of the root's moves; fewer than `planned` after a proof, or at the time limit."""
     legal: BoolArray
     """`[A]` legal actions."""
     prior: FloatArray
@@ -46,6 +46,8 @@ class Analysis:
     """`[A]` or `[A, D]` environment action for each root entry."""
     decision: Decision
     """In the network's action numbers."""
+    proof: tuple[float, int] | None = None
+    """The result under optimal play and the moves until then, if the search has proved it."""
 
     @property
     def move(self) -> Any:
@@ -68,7 +70,7 @@ class Analysis:
     def summary(self) -> dict[str, Any]:
         """Return the summary statistics of the search as JSON types."""
         names = ("step", "planned", "made", "value", "network_value", "depth")
-        return {name: getattr(self, name) for name in names}
+        return {name: getattr(self, name) for name in names} | {"is_proved": bool(self.proof)}
 
     def numbers_of(self, slot: int) -> dict[str, Any]:
         """Return the statistics of one root action as JSON types."""

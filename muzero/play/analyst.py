@@ -22,10 +22,12 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.envs.numbering import UNCHANGED
 from muzero.envs.registry import why_no_matches
 from muzero.envs.rendering import Image
+from muzero.envs.seats import masked_softmax
 from muzero.envs.states import State
-from muzero.evaluation.acting import Actor, Memory
+from muzero.evaluation.acting import Actor, Memory, Single
 from muzero.evaluation.imagined_line import draw_line, imagining_model, with_prediction
 from muzero.evaluation.noise import ChoiceNoise
+from muzero.evaluation.play_search import MAX_SIMULATIONS
 from muzero.evaluation.players import AgentPlayer
 from muzero.evaluation.saved_tree import SavedTree
 from muzero.inference.rules import SearchModel, plant_roots
@@ -37,7 +39,6 @@ from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_planner, agent_plans
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
 
-MAX_SIMULATIONS = 10_000
 MAX_UNROLL = 16
 """Maximum number of moves that `Analyst.unroll` follows."""
 
@@ -152,6 +153,15 @@ class Analyst:
         """Discount per move, gamma."""
         return self.builder.config.targets.gamma
 
+    @property
+    def is_anytime(self) -> bool:
+        """Whether a search can use any time well, and continues the last one of its position."""
+        return self.builder.config.evaluation.play_leaves > 0
+
+    def simulations_for(self, num_simulations: int, seconds: float | None) -> int:
+        """Return the simulations to allow, if a move has this time instead of their number."""
+        return MAX_SIMULATIONS if seconds is not None and self.is_anytime else num_simulations
+
     def check_simulations(self, num_simulations: int) -> None:
         """Raise RequestError if the number of simulations is out of range."""
         if not 1 <= num_simulations <= MAX_SIMULATIONS:
@@ -183,6 +193,7 @@ class Analyst:
         *,
         allowed: Sequence[int] | None = None,
         seconds: float = math.inf,
+        is_due: Callable[[], bool] = lambda: False,
     ) -> Analysis:
         """Search a position in which a player is to move. Actions have the game's numbers.
 
@@ -193,6 +204,7 @@ class Analyst:
             is_cancelled: Polled after each simulation.
             allowed: Restricts the search to these legal actions at the root.
             seconds: Time limit of this search, if it is lower than `time_limit`.
+            is_due: Ends the search like a time limit, once it returns True.
 
         Raises:
             RequestError: `stale` if the search was cancelled, or `busy` if it timed out waiting for
@@ -202,9 +214,11 @@ class Analyst:
         with self._exclusive():
             actor = self._prepare(step, num_simulations)
             numbering, mover = UNCHANGED, 0
+            line = None
             if not isinstance(seen, AgentInput):
                 player, states = self._board_player(), [seen]
                 numbering, mover = player.numbering, int(player.to_play(states)[0])
+                line = player.line(seen) if self.is_anytime else None
                 seen = AgentInput(player.observations(states), player.legal(states), states)
             if allowed is not None:
                 mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
@@ -214,26 +228,26 @@ class Analyst:
                 seen.legal,
                 seen.states,
                 None if seen.memory is None else [seen.memory],
-                is_due=lambda: is_cancelled() or self._clock() >= deadline,
+                is_due=lambda: is_cancelled() or is_due() or self._clock() >= deadline,
                 explains=True,
+                single=Single(line, num_simulations),
             )
             if is_cancelled():
                 raise RequestError("stale", "the position changed during the search")
 
             assert decision.searched is not None
-            _, legal, output = decision.searched
-            search = actor.search
+            root, legal, output, searched, proof = decision.searched
             slots = actor.slots
-            assert search is not None and output is not None
+            assert searched is not None and output is not None
             unit = self._unit
-            tree = SavedTree.of(search.tree, unit=unit, rows=slots.rows_of(search.tree))
+            tree = SavedTree.of(searched, unit=unit, rows=slots.rows_of(searched))
             # Copy the arrays, because the next search overwrites the originals.
             return Analysis(
                 step=step,
                 planned=num_simulations,
-                made=int(output.num_simulations[0]),
+                made=int(output.visits[0].sum()),
                 legal=legal[0].copy(),
-                prior=search.tree.priors[0][ROOT_INDEX].copy(),
+                prior=masked_softmax(root.prior_logits, legal)[0],
                 visits=output.visits[0],
                 qvalues=output.qvalues[0] * unit,
                 policy=output.policy[0],
@@ -245,6 +259,7 @@ class Analyst:
                 tree=tree,
                 actions=slots.first_row(np.arange(legal.shape[1])).copy(),
                 decision=decision,
+                proof=proof,
             ).renumbered(numbering, mover)
 
     def values(self, states: Sequence[State], step: int) -> list[float]:
@@ -334,9 +349,12 @@ class Analyst:
         """Return the actor for this simulation count and checkpoint."""
         self.check_simulations(num_simulations)
         self._load(step)
+        rows = max(self.builder.config.evaluation.play_leaves, 1)
+        if self.is_anytime:
+            num_simulations = 1  # its search allocates a tree of its own
         # Under a clock, every search has another size, and building a network takes too long.
         if self._model is None or num_simulations > self._model_simulations:
-            self._model = self.builder.model(1, num_simulations)
+            self._model = self.builder.model(rows, num_simulations)
             self._model.load(self._weights, step)
             self._model_simulations = num_simulations
         if self._actor is None or num_simulations != self._num_simulations:

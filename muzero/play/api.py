@@ -21,6 +21,12 @@ def _number(name: str, value: Any) -> int:
     return value
 
 
+def _real(name: str, value: Any) -> float:
+    if type(value) not in (int, float) or not abs(value) <= 2**53:
+        raise RequestError("bad_value", f"{name} must be a number")
+    return float(value)
+
+
 def _word(name: str, value: Any) -> str:
     if not isinstance(value, str) or len(value) > 100:
         raise RequestError("bad_value", f"{name} must be a short string")
@@ -91,7 +97,13 @@ GAME = Api(
         "settings": Endpoint(
             _change,
             ("version",),
-            {"side": _word, "strength": _word, "step": _number, "simulations": _number},
+            {
+                "side": _word,
+                "strength": _word,
+                "step": _number,
+                "simulations": _number,
+                "seconds": _real,
+            },
         ),
         "move": Endpoint(Session.play, ("version", "action")),
         "agent": Endpoint(Session.play_agent, ("version",)),

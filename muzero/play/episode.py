@@ -10,9 +10,10 @@ from mcts.base import ROOT_INDEX
 from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.acting import Memory
+from muzero.evaluation.play_search import MAX_SIMULATIONS
 from muzero.metrics.png import png_url
 from muzero.play.analysis import Analysis
-from muzero.play.analyst import MAX_SIMULATIONS, AgentInput, Analyst
+from muzero.play.analyst import AgentInput, Analyst
 from muzero.play.errors import RequestError, Versioned
 from muzero.runtime.periodic_evaluation.evaluator import limited_env
 

@@ -1,5 +1,6 @@
 """A game between the user and an agent: moves, turn order, undo and hints."""
 
+import math
 from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any
@@ -38,6 +39,7 @@ class Session(Versioned):
         num_simulations: Simulations per search.
         seed: Seed for chance events and for the sampled moves of a weaker agent.
         strength: Playing strength of the agent, a key of `STRENGTHS`.
+        seconds: Time per search; see `Analyst.simulations_for`.
     """
 
     def __init__(
@@ -50,6 +52,7 @@ class Session(Versioned):
         num_simulations: int,
         seed: int = 0,
         strength: str = "strong",
+        seconds: float | None = None,
     ) -> None:
         super().__init__()
         self.analyst, self.config = analyst, config
@@ -67,6 +70,7 @@ class Session(Versioned):
         analyst.check_step(step)
         self.side, self.step, self.num_simulations = side, step, num_simulations
         self.strength = strength
+        self.seconds = seconds
         self._begin([])
         self._update_values()
 
@@ -106,11 +110,12 @@ class Session(Versioned):
         step: int | None = None,
         num_simulations: int | None = None,
         strength: str | None = None,
+        seconds: float | None = None,
     ) -> None:
-        """Change the side, strength, checkpoint or simulations. None keeps the current value.
+        """Change the side, strength, checkpoint, simulations or time. None keeps the value.
 
         Nothing changes if a RequestError is raised. Changing the checkpoint discards all earlier
-        analysis.
+        analysis. 0 seconds, or a number of simulations alone, removes the time.
         """
         if side is not None:
             self._check_side(side)
@@ -118,6 +123,9 @@ class Session(Versioned):
             _check_strength(strength)
         if num_simulations is not None:
             self.analyst.check_simulations(num_simulations)
+        if seconds is not None and not 0.0 <= seconds <= self.analyst.time_limit:
+            most = self.analyst.time_limit
+            raise RequestError("bad_value", f"seconds={seconds:g}: must be between 0 and {most:g}")
         with self.lock:
             self.check_version(version)
         if step is not None:
@@ -129,6 +137,9 @@ class Session(Versioned):
                     position.analysis = position.network_value = None
             self.side, self.strength = side or self.side, strength or self.strength
             self.num_simulations = num_simulations or self.num_simulations
+            if seconds is not None or (num_simulations and self.seconds):
+                self.seconds = seconds or None
+                self.position.analysis = None
         self._update_values()
 
     def play(self, version: int, action: int) -> None:
@@ -169,12 +180,14 @@ class Session(Versioned):
             position = self.position_at(ply)
             if position.is_over:
                 raise RequestError("game_over", "the game is over at this position")
-            step, num_simulations = self.step, self.num_simulations
+            step = self.step
+            seconds = self.seconds or math.inf
+            num_simulations = self.analyst.simulations_for(self.num_simulations, self.seconds)
             known = position.analysis
             if known and (known.step, known.planned) == (step, num_simulations):
                 return known
         analysis = self.analyst.analyse(
-            position.state, step, num_simulations, lambda: self.version != version
+            position.state, step, num_simulations, lambda: self.version != version, seconds=seconds
         )
         with self.lock:
             self.check_version(version)

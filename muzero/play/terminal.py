@@ -98,10 +98,11 @@ class Terminal:
     def _agent_moves(self) -> None:
         session = self.session
         analysis = session.play_agent(session.version)
-        cut = "" if analysis.made == analysis.planned else f" of {analysis.planned}"
+        is_whole = analysis.made == analysis.planned or analysis.proof or session.seconds
+        cut = "" if is_whole else f" of {analysis.planned}"
         self._show(
             f"The agent plays {session.moves[-1].name}: value {_value(analysis.value)}, "
-            f"{analysis.made}{cut} simulations"
+            f"{analysis.made}{cut} simulations{' (proved)' * bool(analysis.proof)}"
         )
         self._draw()
 

@@ -5,8 +5,8 @@ from typing import Any
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.open_spiel.returns import returns_of
+from muzero.evaluation.play_search import MAX_SIMULATIONS
 from muzero.metrics.png import png_url
-from muzero.play.analyst import MAX_SIMULATIONS
 from muzero.play.insight import losses, mark_of, root_moves, value_of
 from muzero.play.position import Position
 from muzero.play.session import SIDES, STRENGTHS, Session
@@ -42,6 +42,7 @@ def view(session: Session, ply: int | None = None) -> dict[str, Any]:
                 "steps": session.analyst.checkpoints.steps(),
                 "simulations": session.num_simulations,
                 "max_simulations": MAX_SIMULATIONS,
+                "seconds": session.seconds,
                 "strength": session.strength,
                 "strengths": list(STRENGTHS),
             },

@@ -57,7 +57,7 @@ function drawSearch() {
     fillLine(null);
     return;
   }
-  const cut = analysis.made < analysis.planned ? ` of ${analysis.planned} (stopped early)` : "";
+  const cut = analysis.made < analysis.planned ? ` of ${analysis.planned} (${analysis.is_proved ? "proved" : "stopped early"})` : "";
   $("search-text").textContent = `Value ${signed(analysis.value)}, network value ${signed(analysis.network_value)}${seenBy(analysis.to_play)}; ${analysis.made}${cut} simulations with the weights of step ${analysis.step}, mean depth ${analysis.depth.toFixed(1)}.`;
   for (const move of analysis.moves) {
     const first = move.line && move.line[0];

@@ -88,6 +88,7 @@ function drawSettings() {
   }
   for (const radio of $("strengths").querySelectorAll("input")) radio.checked = radio.value === settings.strength;
   fillSettings(settings);
+  if (document.activeElement !== $("seconds")) $("seconds").value = settings.seconds ?? "";
   $("watching").hidden = settings.side !== "watch";
 }
 const canPlay = () => game.is_newest && game.turn === "person";
@@ -170,6 +171,7 @@ $("help").addEventListener("click", () => $("help-dialog").showModal());
 $("list-form").addEventListener("submit", (event) => { event.preventDefault(); if ($("list").value !== "") play(Number($("list").value)); });
 $("side").addEventListener("change", chooseSide);
 $("step").addEventListener("change", () => act("settings", {step: Number($("step").value)}, "Loading the checkpoint …"));
+$("seconds").addEventListener("change", () => act("settings", {seconds: Number($("seconds").value)}));
 $("simulations").addEventListener("change", () => act("settings", {simulations: Number($("simulations").value)}));
 $("always").addEventListener("change", goOn);
 for (const button of document.querySelectorAll("[data-overlay]")) button.addEventListener("click", () => setOverlay(button.dataset.overlay));

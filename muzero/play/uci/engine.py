@@ -15,8 +15,8 @@ from muzero.envs.open_spiel.games.fen import (
     without_stale_rights,
 )
 from muzero.envs.states import State
+from muzero.evaluation.play_search import MAX_SIMULATIONS
 from muzero.host.version import __version__
-from muzero.play.analyst import MAX_SIMULATIONS
 from muzero.play.uci.limits import Limits
 from muzero.play.uci.search import NO_MOVE, Analyse, MoveSearch, Request
 
@@ -40,11 +40,22 @@ class Engine:
     Args:
         start: The initial position of chess.
         num_simulations: The default of the option `Simulations`, which limits each search.
+        is_anytime: See `Analyst.is_anytime`.
+        seconds: The time of a move for which the controller gives no limit.
     """
 
     def __init__(
-        self, start: State, analyse: Analyse, num_simulations: int, output: TextIO
+        self,
+        start: State,
+        analyse: Analyse,
+        num_simulations: int,
+        output: TextIO,
+        *,
+        is_anytime: bool = False,
+        seconds: float = math.inf,
     ) -> None:
+        self._is_anytime = is_anytime
+        self._seconds = seconds
         self._start = start
         self._analyse = analyse
         self._output = output
@@ -169,14 +180,18 @@ class Engine:
         is_white = state.current_player() == WHITE
         # The controller decides when a game is drawn. Until then, any legal move is as good.
         drawn = sorted(drawn_moves(state), key=lambda move: move not in limits.moves)
+        seconds = limits.seconds(is_white=is_white, overhead=self._options["Move Overhead"])
+        if seconds == math.inf and not limits.numbers:
+            seconds = self._seconds
         request = Request(
             state,
             [] if drawn else self._allowed(limits.moves),
             simulations,
-            limits.seconds(is_white=is_white, overhead=self._options["Move Overhead"]),
+            seconds,
             limits.numbers.get("depth", math.inf),
             waits=bool(limits.flags & {"infinite", "ponder"}),
             default_move=drawn[0] if drawn else NO_MOVE,
+            is_anytime=self._is_anytime,
         )
         self._search = MoveSearch(self._analyse, request, self._send)
         self._running = self._thread.submit(self._search.run)

@@ -15,9 +15,9 @@ from muzero.play.errors import RequestError
 NO_MOVE = "0000"
 FIRST_SIMULATIONS = 16
 GROWTH = 8
-"""Sequential halving must know its simulations in advance. So searches are repeated with up to
-this many times more, and each measures how many the next one has time for.
-"""
+"""Each search has up to this many times the simulations of the last, and sends an `info` line."""
+FIRST_INTERVAL, LONGEST_INTERVAL = 0.05, 1.0
+"""Seconds between the `info` lines of a search that can stop at any time."""
 TIME_MARGIN = 0.8
 MAX_VARIATION = 32
 MAX_VALUE = 0.9999
@@ -34,6 +34,7 @@ class Analyse(Protocol):
         is_cancelled: Callable[[], bool] = ...,
         allowed: Sequence[int] | None = ...,
         seconds: float = ...,
+        is_due: Callable[[], bool] = ...,
     ) -> Analysis:
         """Searches a position."""
         ...
@@ -52,6 +53,8 @@ class Request(NamedTuple):
     """Whether the time does not run, and the move is held back, until `release` or `stop`."""
     default_move: str = NO_MOVE
     """The answer if nothing is searched."""
+    is_anytime: bool = False
+    """See `Analyst.is_anytime`."""
 
 
 class MoveSearch:
@@ -86,7 +89,9 @@ class MoveSearch:
     def run(self) -> None:
         """Searches until a limit is reached. The controller gets an answer even after an error."""
         try:
-            if self._request.allowed:
+            if self._request.allowed and self._request.is_anytime:
+                self._continue()
+            elif self._request.allowed:
                 self._deepen()
             self._released.wait()
         finally:
@@ -95,7 +100,31 @@ class MoveSearch:
     def _remaining(self) -> float:
         return self._deadline - time.monotonic()
 
+    def _continue(self) -> None:
+        """Grows one tree until a limit is reached."""
+        request = self._request
+        interval = FIRST_INTERVAL
+
+        def is_due() -> bool:
+            return self._remaining() <= 0.0
+
+        while True:
+            analysis = self._analyse(
+                request.state,
+                num_simulations=request.simulations,
+                allowed=request.allowed,
+                seconds=interval,
+                is_due=is_due,
+            )
+            self._report(analysis)
+            is_done = analysis.proof is not None or analysis.made >= request.simulations
+            is_forced = len(request.allowed) == 1 and request.seconds < math.inf
+            if is_done or is_forced or is_due() or len(self._variation) >= request.depth:
+                return
+            interval = min(GROWTH * interval, LONGEST_INTERVAL)
+
     def _deepen(self) -> None:
+        """Repeats the search, since sequential halving must know its simulations in advance."""
         request = self._request
         count = min(FIRST_SIMULATIONS, request.simulations)
         began = time.monotonic()
@@ -128,7 +157,10 @@ class MoveSearch:
         state = self._request.state
         self._variation = principal_variation(state, analysis)
         is_mate = any(state.child(analysis.best_action).returns())
-        score = "mate 1" if is_mate else f"cp {centipawns(analysis.best_value)}"
+        outcome, plies = analysis.proof or (float(is_mate), 1)
+        score = f"cp {centipawns(analysis.best_value)}"
+        if outcome:
+            score = f"mate {round(outcome) * ((plies + 1) // 2)}"
         milliseconds = round(1_000 * (time.monotonic() - self._start))
         self._send(
             f"info depth {len(self._variation)} score {score} nodes {analysis.made} "

@@ -49,6 +49,7 @@ from muzero.runtime.assembly.initial_weights import load_initial_weights
 from muzero.runtime.assembly.league import join_league
 from muzero.runtime.assembly.networks import network_spec
 from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_planner, agent_plans
+from muzero.runtime.assembly.play import play_search
 from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
 from muzero.runtime.assembly.searches import search_settings
@@ -354,6 +355,7 @@ class Builder:
             )
         rows = max(batch_size, self.spec.entities.batched_roots if self.spec.entities else 0)
         rows = max(rows, PLANNING_ROWS) if plans else rows
+        rows = rows if settings is None else max(rows, self.config.evaluation.play_leaves)
         model = self.model(rows, 0 if settings is None else settings.num_simulations)
         noise = self.config.evaluation.noise_for(self.spec.num_players)
         agent = self._agent(model, settings, batch_size, noise)
@@ -370,7 +372,7 @@ class Builder:
     def _agent(
         self, model: SearchModel, settings: SearchSettings | None, batch_size: int, noise: float
     ) -> Agent:
-        return Agent(
+        agent = Agent(
             model,
             settings,
             num_actions=self.spec.num_actions,
@@ -383,6 +385,10 @@ class Builder:
             idle_reward=self.config.search.idle_reward,
             check_observation=self._conversion_check(),
         )
+        if settings is not None:
+            outcomes = self.num_chance_outcomes
+            agent.actor.play_search = play_search(self.config, self.spec, model, outcomes)
+        return agent
 
     def model(
         self, batch_size: int, num_simulations: int, max_depth: int | None = None

@@ -1,0 +1,75 @@
+"""Builds the search for single positions from a run's config."""
+
+import math
+
+from mcts import LeafSettings, SearchSettings
+from muzero.config.environments import OpenSpielConfig
+from muzero.config.schema import Config
+from muzero.envs.base import EnvSpec
+from muzero.evaluation.play_search import PlaySearch
+from muzero.inference.local import LocalModel
+from muzero.inference.rules import NetworkRulesModel, SearchModel
+
+EXPLORATION, URGENCY_REDUCTION = 0.625, 0.1
+"""PUCT's c1, and see `LeafSettings`. Both apply to values that are normalized to [0, 1]."""
+PRIOR_TEMPERATURE = 1.4
+"""Policies that were trained on a few Gumbel simulations are too sharp for a long search."""
+
+
+def play_search(
+    config: Config, spec: EnvSpec, model: SearchModel, num_chance_outcomes: int
+) -> PlaySearch | None:
+    """Returns the search of `evaluation.play_leaves`, or None if that is 0.
+
+    Raises:
+        ValueError: The game or the search of this run does not support it.
+    """
+    if not config.evaluation.play_leaves:
+        return None
+    if reason := why_no_play_search(config, spec, has_chance=num_chance_outcomes > 0):
+        raise ValueError(
+            f"evaluation.play_leaves={config.evaluation.play_leaves} is not supported, because "
+            f"{reason}; set it to 0"
+        )
+    assert isinstance(model, LocalModel | NetworkRulesModel)
+    furthest = max(map(abs, spec.return_bounds or [math.inf]))
+    is_bounded = 0.0 < furthest < math.inf
+    reach = furthest if is_bounded else 1.0
+    settings = SearchSettings(
+        kind="puct",
+        normalization="bounds" if is_bounded else "tree",
+        value_min=-reach,
+        value_max=reach,
+        pb_c_init=EXPLORATION,
+        first_play_urgency="parent",
+    )
+    leaves = LeafSettings(
+        num_leaves=config.evaluation.play_leaves,
+        proves=isinstance(model, NetworkRulesModel),
+        winning_return=furthest if is_bounded and _bounds_every_position(config) else math.inf,
+        prior_temperature=PRIOR_TEMPERATURE,
+        urgency_reduction=URGENCY_REDUCTION,
+    )
+    return PlaySearch(model, settings, leaves, spec.num_actions)
+
+
+def why_no_play_search(config: Config, spec: EnvSpec, *, has_chance: bool) -> str | None:
+    """Returns what rules out `evaluation.play_leaves`, if anything does."""
+    reasons = {
+        "the game does not have two players who take turns": spec.num_players != 2,
+        "the game has chance": has_chance,
+        "the search samples its actions": spec.actions.num_samples > 0,
+        "search.max_depth limits the search": config.search.max_depth is not None,
+        "search.revisit_cost is set": bool(config.search.revisit_cost),
+        "evaluation.noise is set": config.evaluation.noise_for(spec.num_players) > 0.0,
+    }
+    return next((reason for reason, applies in reasons.items() if applies), None)
+
+
+def _bounds_every_position(config: Config) -> bool:
+    """OpenSpiel bounds whole games, and a player who is behind on points can still earn more."""
+    if not isinstance(config.env, OpenSpielConfig):
+        return True
+    from muzero.envs.open_spiel.loading import load_game
+
+    return bool(load_game(config.env).get_type().reward_model.name == "TERMINAL")
