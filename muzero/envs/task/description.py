@@ -64,6 +64,8 @@ class TaskDescription(Properties):
     draws_random_numbers: bool = False
     """Whether a move on a grid did, which suggests chance even if no position was repeated."""
     num_players: int = 1
+    pays_outcomes: bool = False
+    """Whether the only rewards were one amount for a win and its negative for a loss."""
     found: Layout | None = None
     misfits: tuple[str, ...] = ()
     """Without a layout, why each that was tried does not fit."""
@@ -71,6 +73,8 @@ class TaskDescription(Properties):
     """Verified symmetries, if the environment has none of its own."""
     changes_regions: bool = False
     """Whether connected squares with equal content change together, as a captured group does."""
+    unique_changes: float = 0.0
+    """Without a board: the fraction of random moves that changed entries as no other move did."""
     fallbacks: tuple[str, ...] = ()
     """What the layout does without, each with its cause and its remedy."""
 

@@ -210,7 +210,7 @@ def _closest(planes: Planes, first: FloatArray, second: FloatArray) -> Mirror:
             continue
         other = second[..., squares].transpose(1, 0, 2).reshape(flat.shape)
         distances = (flat**2).sum(1)[:, None] + (other**2).sum(1) - 2.0 * flat @ other.T
-        pairs = _with_unseen_steps(planes, _paired(np.maximum(distances, 0.0), can_swap))
+        pairs = _with_unseen_steps(planes, paired(np.maximum(distances, 0.0), can_swap))
         distance = distances[np.arange(len(pairs)), pairs][planes.is_binary].sum()
         mirrors.append((distance, Mirror(pairs, squares)))
     (plain_distance, plain), (least, best) = mirrors[0], min(mirrors, key=lambda each: each[0])
@@ -235,7 +235,7 @@ def _with_unseen_steps(planes: Planes, pairs: IndexArray) -> IndexArray:
     return pairs
 
 
-def _paired(distances: FloatArray, can_swap: BoolArray) -> IndexArray:
+def paired(distances: FloatArray, can_swap: BoolArray) -> IndexArray:
     """Greedily swaps pairs of planes that are closer to each other than to themselves."""
     own = distances.diagonal()
     kept, swapped = own[:, None] + own, distances + distances.T

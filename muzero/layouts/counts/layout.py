@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
+from math import prod
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -17,6 +18,8 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.conversion import TOLERANCE, Fault, Values
 from muzero.layouts.base import Layout, Match, Model
+from muzero.layouts.board.arrays import MIN_SIDE
+from muzero.layouts.board.planes import CLEARLY_LESS, paired
 from muzero.layouts.registry import register_layout
 
 if TYPE_CHECKING:
@@ -24,6 +27,7 @@ if TYPE_CHECKING:
     from muzero.config.schema import Config
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
+    from muzero.envs.task.games import Games
     from muzero.layouts.base import FaultFinder
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
@@ -35,6 +39,8 @@ MAX_COUNT = 1_000
 MAX_CATEGORIES = 16
 """A longer one-hot group is read as a number, such as a score."""
 HIDDEN_SIZES = (128, 128)
+MOST_UNIQUE_CHANGES = 0.15
+"""It estimates how many new moves the data do not cover (Good-Turing)."""
 
 
 @register_layout
@@ -57,6 +63,10 @@ class Counts(Layout):
     """Whether chance follows a move, so that a predicted position is an afterstate."""
     soft_ends: bool = False
     """Whether the search uses the probability of the game's end. Otherwise it is rounded."""
+    partners: IndexArray | None = None
+    """`[F]` the count that takes the place of each when the turn passes, if any does."""
+    signs: IndexArray | None = None
+    """`[F]` -1 where it is then negated, and otherwise 1."""
 
     @property
     def is_one_hot(self) -> bool:
@@ -75,20 +85,32 @@ class Counts(Layout):
 
     @classmethod
     def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
-        """Returns a reason unless a frame is one vector."""
-        is_vector = len(spec.frame_shape) == 1 and not spec.layout
+        """Returns a reason unless a frame is one vector, or an array too narrow for a board."""
+        is_narrow = config.env.kind == "gym" and min(spec.frame_shape[1:], default=0) < MIN_SIDE
+        is_vector = (len(spec.frame_shape) == 1 or is_narrow) and not spec.layout
         return None if is_vector else "its observation is not one vector"
 
     @classmethod
     def detect(cls, sample: Sample) -> Match | str:
         """Finds the unit and the range of each count."""
         games = sample.games
-        if (games.frames[:, -1] == games.players).all() and (counts := find_counts(games.frames)):
-            return Match(replace(counts, soft_ends=True))
+        # In an array, the player to move fills a whole plane.
+        frames = games.frames[:, : games.frames.shape[1] + 1 - prod(sample.spec.frame_shape[1:])]
+        if (frames[:, -1] == games.players).all() and (counts := find_counts(frames)):
+            counts = _with_handover(replace(counts, soft_ends=True), games)
+            return Match(counts, {"unique_changes": _unique_changes(counts, games)})
         return f"its observation is not at most {MAX_ENTRIES} counts"
 
     def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
-        """With the rules, a plain MLP is faster, and is enough unless numbers are one-hot."""
+        """Prefers a plain MLP with the rules, and a latent model if moves are too varied."""
+        is_varied = task.unique_changes > MOST_UNIQUE_CHANGES and not task.has_chance
+        is_asked_for = config.init_from or config.network.transition == "changes"
+        if config.search.dynamics == "learned" and is_varied and not is_asked_for:
+            return (
+                f"{task.unique_changes:.0%} of random moves changed the observation in a way that "
+                "no other did, and without a board each would be learned separately; give any "
+                "board as an array with two axes, or set search.dynamics=rules"
+            )
         if config.search.dynamics == "learned" or config.init_from or self.is_one_hot:
             return None
         return "a plain MLP is faster with the rules, and reads counts as well"
@@ -114,12 +136,12 @@ class Counts(Layout):
 
     @classmethod
     def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
-        """Adds the settings for chance."""
+        """Adds the optimizer, and the settings for chance or else for the legal moves."""
         from muzero.train.resolve.command import block
-        from muzero.train.resolve.games import fit_returns
+        from muzero.train.resolve.games import fit_legal_weight, fit_optimizer, fit_returns
 
         if not task.has_chance:
-            return command
+            return fit_legal_weight(fit_optimizer(command, "counts_muon"), spec)
         command = command.choose(block("counts_chance"), "they suit counts and chance")
         return fit_returns(command, task)
 
@@ -171,6 +193,48 @@ def find_counts(frames: npt.NDArray[np.float32]) -> Counts | None:
     return Counts(factors=factors, lowest=integers.min(0), highest=integers.max(0))
 
 
+def _read(counts: Counts, games: Games) -> npt.NDArray[np.float64]:
+    """Returns the counts `[T, F]` of all positions."""
+    values = games.frames[:, : len(counts.factors)] * counts.factors
+    read: npt.NDArray[np.float64] = values.reshape(len(values), len(counts.lowest), -1).sum(2)
+    return read.round()
+
+
+def _unique_changes(counts: Counts, games: Games) -> float:
+    """Returns the fraction of moves whose action and changed counts occur only once."""
+    values = _read(counts, games)
+    moves = games.continued
+    after = values[moves + 1]
+    if counts.partners is not None:
+        passes = games.players[moves] != games.players[moves + 1]
+        after = np.where(passes[:, None], after[:, counts.partners] * counts.signs, after)
+    changes = np.column_stack([games.actions[moves], after != values[moves]])
+    occurrences = np.unique(changes, axis=0, return_counts=True)[1]
+    return float((occurrences == 1).sum() / max(len(moves), 1))
+
+
+def _with_handover(counts: Counts, games: Games) -> Counts:
+    """Finds how the game shows a position to the other player, which is hard to learn."""
+    size = len(counts.lowest)
+    values = _read(counts, games)
+    moves = games.continued
+    moves = moves[games.players[moves] != games.players[moves + 1]]
+    before = values[moves]
+    after = values[moves + 1]
+    squares = (before**2).sum(0)[:, None] + (after**2).sum(0)
+    products = 2.0 * before.T @ after
+    is_negated = squares + products < CLEARLY_LESS * (squares - products)
+    signs = np.where(is_negated & is_negated.T, -1, 1)
+
+    identity = np.arange(size)
+    distances = np.maximum(squares - signs * products, 0.0)
+    partners = paired(distances, np.ones((size, size), np.bool_))
+    signs = signs[identity, partners]
+    if (partners == identity).all() and (signs == 1).all():
+        return counts
+    return replace(counts, partners=partners, signs=signs)
+
+
 def _one_hot_counts(entries: npt.NDArray[np.float64]) -> Counts | None:
     """Describes entries `[T, E]` that are equally long groups, each a one-hot number."""
     num_counts, total = int(entries[0].sum()), entries.shape[1]
@@ -193,7 +257,7 @@ def _factor(values: npt.NDArray[np.float64]) -> float:
 
 
 def _invalid_counts(counts: Counts, scale: float, values: Values) -> Iterator[Fault]:
-    numbers = values[:, :-1] * scale
+    numbers = values[:, : len(counts.factors)] * scale
     if counts.is_one_hot:
         groups = numbers.reshape(len(numbers), len(counts.lowest), -1)
         error = np.abs(groups.max(2) - 1.0) + np.abs(np.abs(groups).sum(2) - 1.0)

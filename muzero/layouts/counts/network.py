@@ -98,6 +98,8 @@ class CountNetwork(CategoricalNetwork):
     """An MLP with an output layer for each player, who may see the counts from either side."""
 
     factors: Tensor
+    partners: Tensor
+    signs: Tensor
 
     def __init__(
         self,
@@ -126,15 +128,23 @@ class CountNetwork(CategoricalNetwork):
         # As integers, so that a cast of the network to bfloat16 does not round them.
         factors = torch.tensor(np.rint(counts.factors * FACTOR_STEPS)).long()
         self.register_buffer("factors", factors, persistent=False)
+        self._hands_over = counts.partners is not None
+        partners = np.stack([np.arange(shape[0])] * 2)
+        signs = np.ones_like(partners)
+        if self._hands_over:
+            partners[1, : self._num_counts] = counts.partners
+            signs[1, : self._num_counts] = counts.signs
+        self.register_buffer("partners", torch.tensor(partners[..., None]), persistent=False)
+        self.register_buffer("signs", torch.tensor(signs[..., None]), persistent=False)
         self.features = CountFeatures(counts)
         self.transition = CountTransition(counts, spec.num_actions)
         self.trunk = Trunk(self.features.size, hidden_sizes, norm)
         self.head = zero_init(nn.Linear(hidden_sizes[-1], 2 * sum(self._parts)))
 
     def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns the positions and players of observations `[B, E + 1]`."""
-        frame = self.scaled(observation, torch.float32)
-        counts = frame[:, :-1] * (self.factors.float() / FACTOR_STEPS)
+        """Returns the positions and players of observations, which end with the player."""
+        frame = self.scaled(observation, torch.float32).flatten(1)
+        counts = frame[:, : len(self.factors)] * (self.factors.float() / FACTOR_STEPS)
         counts = F.pad(
             counts.unflatten(1, (self._num_counts, -1)).sum(2), (0, int(self.has_chance))
         )
@@ -147,8 +157,15 @@ class CountNetwork(CategoricalNetwork):
         policy, legal, value, reward, end = outputs.split(self._parts, 1)
         return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0])
 
+    def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
+        """Shows the counts in the other player's view where `passes` `[B]` is 1."""
+        if not self._hands_over:
+            return position
+        return position.gather(1, self.partners[passes]) * self.signs[passes]
+
     def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
-        """Returns `state`, marked as an afterstate if the game has chance."""
+        """Hands `state` over, and marks it as an afterstate if the game has chance."""
+        state = self.hand_over(state, passes)
         return F.pad(state[:, :-1], (0, 0, 0, 1), value=1.0) if self.has_chance else state
 
     def prepare_inference(self) -> None:

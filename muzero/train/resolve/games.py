@@ -35,6 +35,9 @@ STORED_PER_LEGAL = 4
 LEAST_STORED = 128
 ROUNDS_PER_BUDGET, FEWEST_GAMES = 500, 16
 """With a budget, few games run at once, so that most are played with trained weights."""
+LEGAL_WEIGHT_PER_ACTION = 1 / 8
+AUXILIARY_LEGAL_WEIGHT = 1 / 32
+"""Per action, for runs that search with the rules."""
 PLAY_LEAVES = 16
 MATCHES: Settings = {
     "evaluation.opponents": ["random"],
@@ -136,6 +139,25 @@ def _fit_storage(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     if 4 * count <= spec.num_actions:  # it then saves at least half
         reason = f"about {task.branching_factor:.0f} of {spec.num_actions:,} actions are legal"
         command = command.choose({"replay.max_policy_actions": count}, reason)
+    return command
+
+
+def fit_optimizer(command: Command, *blocks: str) -> Command:
+    """Adds Muon with the settings of the board network and `blocks`, unless another is named."""
+    if command.config.learner.optimizer != "muon" and (coupled := command.coupled("optimizer")):
+        return coupled
+    return command.choose(block("muon", "board_muon", *blocks), "Muon learns more in each step")
+
+
+def fit_legal_weight(command: Command, spec: EnvSpec) -> Command:
+    """Weighs the loss of the legal moves by the number of actions."""
+    weight = LEGAL_WEIGHT_PER_ACTION * spec.num_actions
+    reason = f"the search must know which of {spec.num_actions:,} actions are legal"
+    if command.config.search.dynamics == "rules":
+        weight = AUXILIARY_LEGAL_WEIGHT * spec.num_actions
+        reason = "the legal moves are a dense signal of what the pieces can do"
+    if weight > command.config.learner.legal_loss_weight:
+        command = command.choose({"learner.legal_loss_weight": weight}, reason)
     return command
 
 

@@ -1,0 +1,6 @@
+# Added to board_muon.yaml for the model of counts, whose small network plays many more moves.
+replay:
+  capacity: 30_000
+
+learner:
+  batch_size: 128
