@@ -69,7 +69,17 @@ COUPLINGS = {
         ("runtime.checkpoint_interval",), "the time of checkpoints is not limited"
     ),
     "evaluations": Coupling(("evaluation.interval",), "the time of evaluations is not limited"),
-    "optimizer": Coupling(("learner.optimizer",), "unless it is muon, a board gets Adam's rates"),
+    "optimizer": Coupling(("learner.optimizer",), "unless it is muon, a game gets Adam's rates"),
+    "priorities": Coupling(
+        ("replay", "replay.prioritized", "replay.final_importance_exponent"),
+        "a short run on a board gets no priorities of its own",
+        needs_change=True,
+    ),
+    "first_searches": Coupling(
+        (*SEARCH_SIZE, "search.kind", "selfplay.progressive_steps", "selfplay.fast_simulations"),
+        "a short run on a board starts with full searches",
+        needs_change=True,
+    ),
     "pixels": Coupling(
         ("env.screen_size", "env.grayscale"), "a screen is read as pixels instead of sprites"
     ),

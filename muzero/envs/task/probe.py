@@ -36,6 +36,7 @@ REPEATS = (1, 2, 4, 8, 16, 32)
 """Action repeats to compare if single actions find nothing; 1 is the control."""
 ENOUGH_ENDS = 0.5
 """A smaller repeat, which gives finer control, needs this fraction of the best's terminations."""
+ENOUGH_OUTCOMES = 8
 RESET_CHECK_MOVES = 8
 """Moves beyond the longest episode in which to look for state that survives `reset()`."""
 LONGEST_RESET_CHECK = 1_000
@@ -187,8 +188,13 @@ class Probe:
             draws_random_numbers=played.draws_random_numbers,
         )
         env = config.env
-        if not isinstance(env, GymConfig) or env.num_players > 1:
+        if not isinstance(env, GymConfig):
             return task
+        if env.num_players > 1:
+            is_paid = played.rewards != 0.0
+            is_outcome = (played.onward == 0.0) & (np.abs(played.rewards) == played.largest_reward)
+            pays_outcomes = is_paid.sum() >= ENOUGH_OUTCOMES and is_outcome[is_paid].all()
+            return replace(task, pays_outcomes=bool(pays_outcomes))
         if FOUND_HISTORY in saved_interface(env):
             return replace(task, num_frames=env.num_stacked_frames)
         if env.num_stacked_frames > 1:

@@ -10,8 +10,8 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.board.detection import find_channels
-from muzero.train.resolve.command import Command, block, source_config
-from muzero.train.resolve.games import fit_returns
+from muzero.train.resolve.command import Command, Settings, block, source_config
+from muzero.train.resolve.games import fit_legal_weight, fit_optimizer, fit_returns
 from muzero.train.resolve.sizes import core_minutes
 
 if TYPE_CHECKING:
@@ -19,13 +19,16 @@ if TYPE_CHECKING:
 
 SHORT_RUN = 3.0
 """In core minutes. Less gets two residual blocks."""
+FEW_MINUTES = 8.0
+"""In core minutes. Longer runs can afford uniform replay, whose values have no bias."""
+FIRST_SEARCHES: Settings = {
+    "selfplay.progressive_simulations": [2],
+    "selfplay.progressive_steps": [150],
+}
 MANY_PLANES = 12
 """The plain transition passes too few features to tell this many kinds of pieces apart."""
 _POOLING = ("global_pooling", "pooled_legality")
 _WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", *_POOLING)
-LEGAL_WEIGHT_PER_ACTION = 1 / 8
-AUXILIARY_LEGAL_WEIGHT = 1 / 32
-"""Per action, for runs that search with the rules."""
 
 
 def fit_channels(command: Command) -> Command:
@@ -87,22 +90,24 @@ def _num_piece_planes(board: Board) -> int:
 
 def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
     """Adds the optimizer, the loss weights and the returns."""
-    config = command.config
-    command = fit_returns(
-        command.choose(block("board_training"), "they suit the board network"), task
-    )
-    if config.learner.optimizer != "muon" and (coupled := command.coupled("optimizer")):
-        command = coupled
-    else:
-        command = command.choose(block("muon", "board_muon"), "Muon learns more in each step")
+    command = command.choose(block("board_training"), "they suit the board network")
+    command = fit_optimizer(fit_returns(command, task))
     if task.has_chance:
         # Chance decides the legal moves, and the model's search stops before it needs them.
         return command.choose({"learner.legal_loss_weight": 0.5}, "the game has chance")
-    weight = LEGAL_WEIGHT_PER_ACTION * spec.num_actions
-    reason = f"the search must know which of {spec.num_actions:,} actions are legal"
-    if config.search.dynamics == "rules":
-        weight = AUXILIARY_LEGAL_WEIGHT * spec.num_actions
-        reason = "the legal moves are a dense signal of what the pieces can do"
-    if weight > config.learner.legal_loss_weight:
-        command = command.choose({"learner.legal_loss_weight": weight}, reason)
-    return command
+    return _fit_short_run(fit_legal_weight(command, spec))
+
+
+def _fit_short_run(command: Command) -> Command:
+    """Spends a few minutes of self-play on the ends of games, from which the rest is learned."""
+    config = command.config
+    is_short = (core_minutes(config) or FEW_MINUTES) < FEW_MINUTES
+    plays = config.replay.max_env_steps is None and not config.data.paths
+    if not (is_short and plays and config.search.dynamics == "learned") or config.init_from:
+        return command
+    reason = "a short run has to learn from the ends of its games"
+    if coupled := command.coupled("priorities"):
+        command = coupled
+    else:
+        command = command.choose(block("board_short"), reason)
+    return command.coupled("first_searches") or command.choose(FIRST_SEARCHES, reason)

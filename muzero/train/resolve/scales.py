@@ -29,6 +29,8 @@ LEAST_REACH = 10.0
 """Minimum value range, in random-play returns: undiscovered behavior may earn much more."""
 LONGER = 10
 """Factor by which an agent's episodes may be longer than those of random play."""
+OUTCOME_REACH = 2.0
+"""Value range of a game that is won or lost. Random play may miss a win that counts double."""
 UNSEEN_REACH = 100.0
 """Value range if random play earns no reward."""
 FINEST_PLAIN = 4.0
@@ -153,6 +155,13 @@ def _scale_and_supports(config: Config, env: GymConfig, task: TaskDescription) -
     top = math.ceil(transform(reach) * 4) / 4 if is_transformed else math.ceil(reach * 2) / 2
     top = max(top, 2.0)
     size = 2 * round(top * (TRANSFORMED_ATOMS_PER_UNIT if is_transformed else ATOMS_PER_UNIT)) + 1
+
+    # One atom for each result learns faster than many that stay almost empty.
+    has_model = network.transition == "changes" and not network.support_transform
+    if task.pays_outcomes and has_model and not is_known:
+        top = OUTCOME_REACH
+        size = 2 * round(top) + 1
+        is_transformed = False
 
     # The supports suit only this scale and this range.
     has_own_range = not {network.value_support_max, network.reward_support_max} <= {None, top}
