@@ -33,15 +33,12 @@ class Family(NamedTuple):
 
 TORCH = "learner.backend=torch search.backend=torch"
 GRID = "env=gym env.id=examples.warehouse:Warehouse-v0"
-BOARD = "env=open_spiel env.game=othello selfplay.num_games=64"
-LATENT = (
-    "experiment=connect_four_latent selfplay.num_games=32 learner.batch_size=32 replay.min_size=500"
-)
+BOARD = "env=open_spiel env.game=othello selfplay.num_games=32 replay.min_size=500"
+LATENT = "experiment=connect_four_latent replay.min_size=1000"
 FAMILIES = {
     "action_values": Family("env=gym env.id=Acrobot-v1", TORCH),
     "grids": Family(GRID, TORCH),
-    "board_training": Family(BOARD, "learner.backend=torch"),
-    "board_inference": Family(BOARD, "search.backend=torch"),
+    "boards": Family(BOARD, TORCH),  # training and inference share their convolution
     "resnet_inference": Family(LATENT, "search.backend=torch"),
     "mlp_inference": Family("experiment=tictactoe", "search.backend=torch"),
     "glimpses": Family(

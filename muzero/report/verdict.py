@@ -20,6 +20,7 @@ NOTABLE = 0.05
 """Fraction of the whole gain that a late rise or fall must exceed."""
 FAR_BELOW = 0.5
 """Fraction of self-play's gain that the final agent may lack before the verdict says so."""
+LEAST_EXACT = 0.5
 MIN_RECORDS = 3
 """Log records that a mean of self-play needs, since its error is estimated from their spread."""
 _OPPONENT = re.compile(r"evaluation/(.+)/(win_rate|mean_return)")
@@ -70,7 +71,7 @@ def verdict(config: Config, table: MetricsTable, comparison: Comparison | None =
     """Returns the verdict on a run with these metrics. A comparison overrules its evaluations."""
     # With seats, self-play scores can mislead: their mean in a zero-sum game is always 0.
     found = _of_exploitability(table) if config.env.seats else _of_scores(config, table)
-    found = found or _of_matches(table)
+    found = found or _of_matches(table, _wrong_model(config, table))
     if found is None:
         return "The run has no scores, since it was not evaluated. Run muzero-evaluate."
     is_final = comparison is None or not comparison.is_best_better
@@ -192,7 +193,20 @@ def _of_exploitability(table: MetricsTable) -> _Findings | None:
     return _Findings(result, None, curve, curve[-2:], curve[-1].mean - curve[0].mean)
 
 
-def _of_matches(table: MetricsTable) -> _Findings | None:
+def _wrong_model(config: Config, table: MetricsTable) -> str | None:
+    """Returns advice if the model has not learned the moves of a game without chance."""
+    exact = table.measured("learner/exact_frames")[1][-MIN_RECORDS:]
+    searches_it = config.search.dynamics == "learned" and config.search.max_depth != 1
+    if not searches_it or len(exact) < MIN_RECORDS or exact.mean() >= LEAST_EXACT:
+        return None
+    return (
+        f"Its model predicts only {exact.mean():.0%} of the next positions exactly, which limits "
+        "the search. Set search.dynamics=rules, or train for longer. If the game has a board that "
+        "the start summary did not name, give it as an array with two axes."
+    )
+
+
+def _of_matches(table: MetricsTable, problem: str | None) -> _Findings | None:
     """Judges a game of several players by its results against the opponents."""
     curves = {
         found[1]: curve
@@ -219,7 +233,8 @@ def _of_matches(table: MetricsTable) -> _Findings | None:
         ratings, errors = (table.measured(f"evaluation/{x}")[1] for x in ("elo", "elo_error"))
         hardest = list(map(Estimate, ratings, errors))
         result += f" Relative to its initial weights, it is rated {ratings[-1]:+,.0f} Elo."
-    return _Findings(result, has_learned, hardest, hardest[-2:], hardest[-1].mean - hardest[0].mean)
+    gain = hardest[-1].mean - hardest[0].mean
+    return _Findings(result, has_learned, hardest, hardest[-2:], gain, problem)
 
 
 def _results(table: MetricsTable, opponent: str, kind: str) -> list[Estimate]:

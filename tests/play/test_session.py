@@ -168,9 +168,9 @@ def test_analysis_is_cached(session):
 def test_search_is_discarded_if_game_changes(session, monkeypatch):
     searching = session.analyst.analyse
 
-    def overtaken(*arguments):
+    def overtaken(*arguments, **options):
         session.undo(session.version)
-        return searching(*arguments)
+        return searching(*arguments, **options)
 
     session.play(session.version, 4)
     monkeypatch.setattr(session.analyst, "analyse", overtaken)

@@ -8,7 +8,6 @@ from contextlib import closing
 from dataclasses import replace
 from functools import partial
 from typing import Any
-from weakref import WeakKeyDictionary
 
 import numpy as np
 
@@ -28,7 +27,7 @@ from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, TimeStep
 from muzero.envs.gym.adapter import Row, make_row, not_deterministic
 from muzero.envs.gym.compare_copies import spot_checked_step
 from muzero.envs.gym.pettingzoo import AECAdapter
-from muzero.envs.gym.players import shows_two_players
+from muzero.envs.gym.players import once_per_game, shows_two_players
 from muzero.envs.gym.rules import GymRules
 from muzero.envs.gym.running_statistics import running_statistics
 from muzero.envs.gym.simulated import SimulatedEnv, check_simulator
@@ -47,8 +46,6 @@ Without a limit, an endless episode would fill the memory, and resuming would ta
 run itself.
 """
 _ROWS: dict[str, type[LoopRows | AsyncRows]] = {"sync": LoopRows, "async": AsyncRows}
-_REPEATS_TURNS: WeakKeyDictionary[type, dict[str, bool]] = WeakKeyDictionary()
-"""By the game's class, so that a notebook's new definition is tested again."""
 
 
 def describe_env(config: GymConfig) -> GymConfig:
@@ -330,12 +327,13 @@ def _reward_scale(config: GymConfig) -> float:
 
 def _repeats_turns(config: GymConfig, env: Row) -> bool:
     """Calls `_finds_repeated_turn` once for each game, since every spec and batch needs it."""
-    arguments = config.kwargs, getattr(env.unwrapped.spec, "kwargs", None)
-    key = repr((config.id, config.factory, arguments, config.action_repeat or 1, env.num_actions))
-    known = _REPEATS_TURNS.setdefault(type(_innermost(env)), {})
-    if key not in known:
-        known[key] = _finds_repeated_turn(env)
-    return known[key]
+    name = (
+        "turns",
+        config.action_repeat or 1,
+        env.num_actions,
+        getattr(env.unwrapped.spec, "kwargs", None),
+    )
+    return once_per_game(config, _innermost(env), lambda: _finds_repeated_turn(env), *name)
 
 
 def _finds_repeated_turn(env: Row) -> bool:

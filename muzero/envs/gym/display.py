@@ -6,6 +6,7 @@ shown by the game's `render()`, or else as its observation.
 
 import contextlib
 import io
+import logging
 from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
@@ -21,6 +22,8 @@ from muzero.envs.display import Board, MoveText, as_image
 from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.game import GymGame, GymPosition, Node
 from muzero.envs.task.games import Games, flat_frame
+
+logger = logging.getLogger(__name__)
 
 _SAMPLED_GAMES = 4
 _SAMPLED_MOVES = 200
@@ -117,9 +120,11 @@ class GymReader:
         declared = plain.unwrapped.metadata.get("render_modes") or ()
         rows = {}
         for mode in (each for each in _RENDER_MODES if each in declared):
-            with contextlib.suppress(ValueError):  # many constructors reject their declared modes
-                kwargs = {**config.kwargs, "render_mode": mode}
+            kwargs = {**config.kwargs, "render_mode": mode}
+            try:
                 rows[mode] = make_row(replace(config, kwargs=kwargs), 1)
+            except ValueError as error:  # many constructors reject their declared modes
+                logger.warning("Positions are not shown with render_mode=%s: %s", mode, error)
         if not rows and "rgb_array" not in declared:
             rows["ansi"] = plain
         return rows

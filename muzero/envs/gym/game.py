@@ -8,6 +8,7 @@ Shapes: `n` positions, `A` actions, `*F` shape of one frame.
 """
 
 import hashlib
+import logging
 import threading
 import weakref
 from collections.abc import Sequence
@@ -33,6 +34,8 @@ from muzero.envs.gym.parts import encode_action
 from muzero.envs.gym.wrappers import AnyEnv
 from muzero.envs.numbering import UNCHANGED
 from muzero.envs.states import RunningEnv
+
+logger = logging.getLogger(__name__)
 
 NUM_SEEDS = 10_000
 MAX_MOVES = 2_000
@@ -190,6 +193,12 @@ class GymGame:
             try:
                 self.replay(self._free_row(), last)
             except ValueError:
+                logger.warning(
+                    "%s: equal seeds and moves give different games, so matches have no random "
+                    "openings and are not saved, and moves cannot be taken back. Take all random "
+                    "numbers from self.np_random",
+                    self,
+                )
                 return False
         return True
 

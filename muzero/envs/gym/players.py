@@ -1,7 +1,9 @@
 """Recognizes a two-player game without `env.num_players=2`."""
 
+from collections.abc import Callable
 from contextlib import closing
 from dataclasses import replace
+from typing import Any
 from weakref import WeakKeyDictionary
 
 import numpy as np
@@ -20,6 +22,16 @@ _KNOWN: WeakKeyDictionary[type, dict[str, bool]] = WeakKeyDictionary()
 """By the game's class, so that a notebook's new definition is tested again."""
 
 
+def once_per_game(config: GymConfig, inner: Any, test: Callable[[], bool], *name: object) -> bool:
+    """Returns the result of the test with this name, which plays the unwrapped game `inner`."""
+    arguments = config.kwargs, getattr(getattr(inner, "spec", None), "kwargs", None)
+    key = repr((config.id, config.factory, arguments, name))
+    known = _KNOWN.setdefault(type(inner), {})
+    if key not in known:
+        known[key] = test()
+    return known[key]
+
+
 def shows_two_players(config: GymConfig) -> bool:
     """Returns whether it is a PettingZoo game, or `info["to_play"]` is 1 in random play."""
     with closing(make_gym(config)) as env:
@@ -29,11 +41,7 @@ def shows_two_players(config: GymConfig) -> bool:
         is_bundled = type(inner).__module__.startswith("gymnasium.envs.")
         if isinstance(inner, FirstOfBatch) or (is_bundled and config.factory is None):
             return False
-        known = _KNOWN.setdefault(type(inner), {})
-        key = repr((config.id, config.factory, config.kwargs, getattr(inner.spec, "kwargs", None)))
-        if key not in known:
-            known[key] = _second_player_moves(env, config)
-        return known[key]
+        return once_per_game(config, inner, lambda: _second_player_moves(env, config), "players")
 
 
 def _second_player_moves(env: AnyEnv, config: GymConfig) -> bool:

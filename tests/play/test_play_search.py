@@ -1,0 +1,120 @@
+"""The search for single positions, in `Agent.choose`, the page and the engines."""
+
+import itertools
+
+import pyspiel
+import pytest
+from open_spiel.python.algorithms.minimax import alpha_beta_search
+
+import muzero
+from muzero.config.store import load_config
+from muzero.play.analyst import Analyst, RunCheckpoints
+from muzero.play.errors import RequestError
+from muzero.play.session import Session
+from muzero.runtime.assembly.components import Builder
+from muzero.storage.runs import run_folder
+
+OTHELLO = "builtin:othello"
+
+
+def after(name, *moves):
+    state = pyspiel.load_game(name).new_initial_state()
+    for move in moves:
+        state.apply_action(move)
+    return state
+
+
+def simulations(agent, state, **options):
+    before = agent.effort.simulations
+    choice = agent.choose(state, **options)
+    return choice, agent.effort.simulations - before
+
+
+@pytest.fixture(scope="module")
+def loaded():
+    return muzero.load_agent(OTHELLO, num_simulations=64, batch_size=1)
+
+
+@pytest.fixture
+def agent(loaded):
+    loaded.reset()
+    return loaded
+
+
+def test_the_tree_below_both_moves_is_kept_until_reset(agent):
+    state = after("othello", 19)
+    first, made = simulations(agent, state)
+    assert made == sum(first.visits.values()) == 64
+    own, reply = first.tree.line(first.tree.children(0)[0], 2)
+    state = state.child(first.tree.move(own)).child(first.tree.move(reply))
+
+    agent.act([after("othello")])  # batches have their own trees
+    second, made = simulations(agent, state)
+    assert made == 64 - (first.tree.visits[reply] - 1) < 64
+    assert sum(second.visits.values()) == 64
+    assert set(second.visits) == set(state.legal_actions())
+    agent.reset()
+    assert simulations(agent, state)[1] == 64
+
+
+def test_another_line_or_new_weights_start_a_new_tree(agent):
+    agent.choose(after("othello", 19))
+    assert simulations(agent, after("othello", 26))[1] == 64
+    assert simulations(agent, after("othello", 26))[1] == 0
+    agent.model.network.version += 1
+    assert simulations(agent, after("othello", 26))[1] == 64
+
+
+def test_a_latent_model_keeps_no_tree_that_it_only_imagined():
+    agent = muzero.load_agent("builtin:connect_four", num_simulations=32, batch_size=1)
+    move = agent.choose(after("connect_four")).action
+    assert simulations(agent, after("connect_four", move))[1] == 32
+
+
+def test_the_rules_prove_an_endgame(agent):
+    state = after("othello")
+    while str(state).count("-") > 3:
+        state.apply_action(state.legal_actions()[0])
+    player = state.current_player()
+    choice, made = simulations(agent, state)
+    exact, _ = alpha_beta_search(state.get_game(), state, maximizing_player_id=player)
+    assert made < 64
+    assert choice.value == pytest.approx(exact, abs=0.1)
+
+
+def test_a_time_replaces_the_simulations(agent, monkeypatch):
+    clock = itertools.count()
+    monkeypatch.setattr("muzero.evaluation.agent.time.monotonic", lambda: next(clock))
+    assert 64 < simulations(agent, after("othello"), seconds=12)[1] <= 12 * 16
+    with pytest.raises(ValueError, match="seconds=0: must be above 0"):
+        agent.choose(after("othello"), seconds=0)
+
+
+def test_a_setting_of_the_search_keeps_its_effect():
+    folder = run_folder(OTHELLO)
+    few = "search.max_num_considered_actions=2"
+    assert load_config(folder).evaluation.play_leaves == 16
+    assert load_config(folder, [few, "evaluation.play_leaves=4"]).evaluation.play_leaves == 4
+    visits = muzero.load_agent(OTHELLO, overrides=[few]).choose(after("othello")).visits
+    assert sorted(visits.values()) == [0, 0, 32, 32]
+
+
+def test_an_unsupported_run_names_the_setting():
+    with pytest.raises(ValueError, match=r"play_leaves=8 is not supported.*max_depth.*set it to 0"):
+        muzero.load_agent(OTHELLO, overrides=["search.max_depth=2", "evaluation.play_leaves=8"])
+
+
+def test_the_page_takes_seconds_or_simulations():
+    folder = run_folder(OTHELLO)
+    config = load_config(folder)
+    clock = itertools.count()
+    analyst = Analyst(Builder.of(config), RunCheckpoints(folder), clock=lambda: next(clock))
+    session = Session(analyst, config.env, step=analyst.checkpoints.steps()[-1], num_simulations=8)
+    assert session.analyse(session.version).made == 8
+
+    session.change(session.version, seconds=6.0)
+    assert 8 < session.analyse(session.version).made <= 8 + 6 * 16
+    session.change(session.version, num_simulations=5)
+    assert (session.seconds, session.analyse(session.version).made) == (None, 5)
+    with pytest.raises(RequestError, match="seconds=31: must be between 0 and 30"):
+        session.change(session.version, seconds=31.0)
