@@ -23,14 +23,13 @@ from muzero.envs.task.declaration import declaration
 from muzero.envs.task.detection import Sample
 from muzero.envs.task.games import Games, play_games, with_rare_actions
 from muzero.envs.task.passes import hides_state, passes_to_end
+from muzero.layouts.arrays import MAX_FLAT_SIDE, MIN_SIDE, arrays_of
 from muzero.layouts.base import Match
 from muzero.layouts.board import action_layouts
 from muzero.layouts.board.action_layouts import ActionLayout, Moves
-from muzero.layouts.board.arrays import MIN_SIDE, arrays_of
 from muzero.layouts.board.effects import Changes, Observed, observed_layout
 from muzero.layouts.board.known_games import known_board
 from muzero.layouts.board.planes import (
-    MAX_FLAT_SIDE,
     Mirror,
     Planes,
     arrangements,

@@ -12,11 +12,8 @@ import numpy.typing as npt
 from muzero.envs.base import BoolArray, FloatArray
 from muzero.envs.symmetry import IndexArray, dihedral
 from muzero.envs.task.games import Games
-from muzero.layouts.board.arrays import MIN_SIDE, Array, aligned, folded
+from muzero.layouts.arrays import MAX_FLAT_PLANES, MAX_FLAT_SIDE, MIN_SIDE, Array, aligned, folded
 
-MAX_FLAT_SIDE = 19
-MAX_FLAT_PLANES = 16
-"""A flat frame that would have more planes than this is probably not a board of that size."""
 MAX_LEVELS = 16
 """A channel with at most this many values, such as -1, 0 and 1, gets one plane for each."""
 MAX_STEP_PLANES = 24
@@ -103,14 +100,8 @@ def arrangements_of_arrays(arrays: Sequence[Array], size: int) -> Iterator[Index
         yield with_constants(boards, size)
         return
     vector = max((each.entries.ravel() for each in arrays), key=len)
-    sides = range(MAX_FLAT_SIDE, MIN_SIDE - 1, -1)
-    shapes = [(side, side) for side in sides]
-    shapes += [
-        (h, w) for h in sides for w in sides if 0 < abs(h - w) <= 2 and len(vector) % (h * w) == 0
-    ]
-    for boards in folded(vector, shapes):
-        if len(boards) + len(vector) - boards.size <= MAX_FLAT_PLANES:
-            yield with_constants(boards, size)
+    for boards in folded(vector):
+        yield with_constants(boards, size)
 
 
 def with_constants(channels: IndexArray, size: int) -> IndexArray:

@@ -15,6 +15,7 @@ from muzero.envs.task.description import MOST_SURPRISES
 from muzero.envs.task.detection import NO_STEPS, Sample
 from muzero.layouts.base import Match
 from muzero.layouts.grid.cells import FloatArray, action_layout, code_intervals, grid_channels
+from muzero.layouts.grid.folding import best_folding, foldings
 from muzero.layouts.grid.surprises import surprise_rate
 from muzero.layouts.grid.tiles import find_tiled_grid, tile_sides
 
@@ -38,6 +39,10 @@ def detect(sample: Sample, plain: type[Grid], tiled: type[TiledGrid]) -> Match |
     if len(action) == 0:
         return NO_STEPS
     channels = grid_channels(spec.frame_shape, spec.layout)
+    if ways := foldings(sample.config.env, spec):
+        channels = best_folding(ways, before != after)
+        if channels is None:
+            return "its vector is no grid in which moves change neighboring cells"
     try:
         if channels is None:
             grid: Grid = find_tiled_grid(

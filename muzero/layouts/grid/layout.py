@@ -26,6 +26,7 @@ from muzero.envs.task.random_play import NUM_MOVES
 from muzero.layouts.base import Layout, Match, Model
 from muzero.layouts.grid.cells import MAX_SIDE, FloatArray, grid_channels
 from muzero.layouts.grid.faults import MergedTiles, MergedValues
+from muzero.layouts.grid.folding import foldings, is_vector
 from muzero.layouts.grid.tiles import (
     TOLERANCE,
     Numbers,
@@ -123,7 +124,8 @@ class Grid(Layout):
         """Returns a reason unless a frame has the shape of cells or of tiles."""
         if reason := super().why_unfit(config, spec):
             return reason
-        if cls.num_sample_steps(spec, np.zeros((0, 0))) == 0:
+        has_axes = cls.num_sample_steps(spec, np.zeros((0, 0))) > 0 and not is_vector(spec)
+        if not (has_axes or foldings(config.env, spec)):
             return f"its observation has no grid with 2 to {MAX_SIDE} cells along each side"
         return None
 
@@ -132,6 +134,8 @@ class Grid(Layout):
         """Keeps fewer steps of images, and none once they have too many tiles."""
         if tile_sides(spec.frame_shape, spec.layout):
             return num_image_steps(spec, values)
+        if is_vector(spec):
+            return NUM_MOVES
         return NUM_MOVES * (grid_channels(spec.frame_shape, spec.layout) is not None)
 
     @classmethod

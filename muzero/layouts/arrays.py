@@ -13,6 +13,9 @@ from muzero.config.environments import GymConfig
 from muzero.envs.symmetry import IndexArray
 
 MIN_SIDE = 3
+MAX_FLAT_SIDE = 19
+MAX_FLAT_PLANES = 16
+"""A flat frame that would have more planes than this is probably not a board of that size."""
 MAX_VALUES = 16
 """An integer with more possible values is a quantity instead of a code."""
 
@@ -24,6 +27,7 @@ class Array(NamedTuple):
     """Its indices among the numbers of a frame: `[C, H, W]`, or `[n]` if it has no two axes."""
     codes: tuple[float, ...] | None
     """The values that its space allows, as a frame shows them; None if they are many."""
+    is_one_hot: bool = False
 
 
 def arrays_of(config: GymConfig) -> list[Array]:
@@ -42,7 +46,8 @@ def arrays_of(config: GymConfig) -> list[Array]:
             own = entries.ravel() - first
             count = _num_codes(space) if converter.normalizer is None else None
             codes = count and tuple(np.linspace(low[own].min(), high[own].max(), count).tolist())
-            arrays.append(Array(entries, codes or None))
+            is_one_hot = entries.size != prod(space.shape)
+            arrays.append(Array(entries, codes or None, is_one_hot))
             start += entries.size
     return arrays
 
@@ -91,11 +96,16 @@ def aligned(arrays: Sequence[Array], padding: int) -> IndexArray | None:
     return np.concatenate([np.pad(x, margin, constant_values=padding) for x, margin in pairs])
 
 
-def folded(vector: IndexArray, sides: Sequence[tuple[int, int]]) -> Iterator[IndexArray]:
+def folded(vector: IndexArray) -> Iterator[IndexArray]:
     """Yields indices `[C, H, W]` for each way in which a vector can begin or end with boards."""
-    for height, width in sides:
+    sides = range(MAX_FLAT_SIDE, MIN_SIDE - 1, -1)
+    shapes = [(side, side) for side in sides]
+    shapes += [
+        (h, w) for h in sides for w in sides if 0 < abs(h - w) <= 2 and len(vector) % (h * w) == 0
+    ]
+    for height, width in shapes:
         count, rest = divmod(len(vector), height * width)
-        if count == 0 or 2 * rest > height * width:
+        if count == 0 or 2 * rest > height * width or count + rest > MAX_FLAT_PLANES:
             continue
         for board in [vector[: len(vector) - rest], vector[rest:]][: 1 + bool(rest)]:
             yield board.reshape(count, height, width)

@@ -1,0 +1,151 @@
+"""Games whose observation is no board, and the defaults of short runs."""
+
+from functools import cache
+
+import gymnasium
+import numpy as np
+import pytest
+import torch
+from gymnasium import spaces
+
+from muzero.config.compose import compose_unchecked
+from muzero.runtime.assembly.components import Builder
+from muzero.train.resolve.order import adapt, complete
+from tests.own_games.games import Game, codes, id_of
+
+
+class Market(Game):
+    """Take goods from two piles. The rows show the piles, the mover's goods, and the other's."""
+
+    action_space = spaces.Discrete(2)
+    observation_space = codes(-20, 20, 4, 2)
+
+    def start(self):
+        self.piles = self.np_random.integers(3, 9, 2)
+        self.goods = np.zeros((2, 2), int)
+
+    def moves(self):
+        return np.flatnonzero(self.piles).tolist()
+
+    def play(self, action):
+        self.piles[action] -= 1
+        self.goods[self.player, action] += 1 + action + self.player
+        return self.pass_turn()
+
+    def see(self):
+        own, other = self.goods[self.player], self.goods[1 - self.player]
+        return np.array([self.piles, own, other, [own.sum() - other.sum(), 0]], np.int8)
+
+
+class Tolls(Market):
+    def step(self, action):
+        observation, reward, *rest = super().step(action)
+        return observation, reward or 0.1, *rest
+
+
+class Scatter(Game):
+    """Each move also changes two entries that depend on the position, in no spatial order."""
+
+    action_space = spaces.Discrete(20)
+    observation_space = codes(0, 1, 23)
+
+    def start(self):
+        self.bits = np.zeros(23, np.int8)
+        self.count = 0
+
+    def moves(self):
+        return list(range(20)) if self.count < 30 else []
+
+    def play(self, action):
+        key = int(self.bits @ np.arange(23) ** 2) + action
+        self.bits[[key % 23, key // 23 % 23]] ^= 1
+        self.count += 1
+        return self.pass_turn()
+
+    def see(self):
+        return self.bits.copy()
+
+
+class Slide(gymnasium.Env):
+    """One player moves the gap of a sliding puzzle, which is shown as a vector."""
+
+    action_space = spaces.Discrete(4)
+    observation_space = codes(0, 11, 12)
+
+    def __init__(self, is_shuffled=False):
+        self.order = np.random.default_rng(1).permutation(12) if is_shuffled else np.arange(12)
+
+    def reset(self, *, seed=None, options=None):
+        super().reset(seed=seed)
+        self.tiles = self.np_random.permutation(12).astype(np.int8)
+        return self.tiles[self.order], {}
+
+    def step(self, action):
+        gap = int(self.tiles.argmin())
+        row, column = np.add(divmod(gap, 4), [(-1, 0), (1, 0), (0, -1), (0, 1)][action])
+        if 0 <= row < 3 and 0 <= column < 4:
+            self.tiles[[gap, 4 * row + column]] = self.tiles[[4 * row + column, gap]]
+        is_solved = bool(self.tiles[0] == 1)
+        return self.tiles[self.order], float(is_solved), is_solved, False, {}
+
+
+for each in (Market, Tolls, Scatter, Slide):
+    gymnasium.register(f"Plain{each.__name__}-v0", each, max_episode_steps=40)
+
+
+@cache
+def resolved(name, *settings):
+    env_id = id_of(name) if name == "Isolation" else f"{__name__}:Plain{name}-v0"
+    overrides = ["env=gym", f"env.id={env_id}", *settings]
+    config = compose_unchecked(overrides)
+    return complete(adapt(config, overrides, lambda more: compose_unchecked([*overrides, *more])))
+
+
+def test_a_narrow_array_is_counts_whose_view_changes_with_the_turn():
+    config = resolved("Market")
+    builder = Builder.of(config)
+    counts = builder.spec.state_layout
+    assert counts.partners.tolist() == [0, 1, 4, 5, 2, 3, 6, 7]
+    assert counts.signs.tolist() == [1, 1, 1, 1, 1, 1, -1, 1]
+    assert config.learner.optimizer == "muon"
+
+    network = builder.network()
+    position = torch.arange(8.0).repeat(2, 1)[..., None]
+    shown = network.follow(position, position, torch.tensor([0, 1]))[..., 0]
+    assert shown.tolist() == [[0, 1, 2, 3, 4, 5, 6, 7], [0, 1, 4, 5, 2, 3, -6, 7]]
+    agent = builder.agent(1)
+    frame = np.zeros((1, *builder.spec.frame_shape), builder.spec.frame_dtype)
+    assert agent.act(frame, np.array([[True, True]])).shape == (1,)
+
+
+def test_only_a_game_that_is_won_or_lost_gets_few_atoms():
+    assert resolved("Market").network.value_support_size == 5
+    assert resolved("Tolls").network.value_support_size > 50
+
+
+def test_moves_that_are_too_varied_get_a_latent_model():
+    config = resolved("Scatter")
+    assert config.network.transition != "changes"
+    assert "in a way that no other did" in config.env.interface
+    assert resolved("Scatter", "network.transition=changes").network.transition == "changes"
+
+
+@pytest.mark.medium
+def test_only_short_runs_on_a_board_favor_the_ends_of_games():
+    short = resolved("Isolation", "runtime.minutes=2", "runtime.overlap=false")
+    assert short.replay.prioritized
+    assert short.selfplay.progressive_simulations == [2]
+    assert short.evaluation.play_leaves == 16
+
+    longer = resolved("Isolation", "runtime.minutes=9", "search.kind=puct")
+    assert not longer.replay.prioritized
+    assert not longer.selfplay.progressive_simulations
+    assert longer.evaluation.play_leaves == 0
+
+
+def test_a_single_players_vector_is_a_grid_if_moves_change_neighbors():
+    builder = Builder.of(resolved("Slide"))
+    grid = builder.spec.state_layout
+    assert (grid.name, grid.height, grid.width) == ("grid", 3, 4)
+    shuffled = resolved("Slide", "+env.kwargs.is_shuffled=true")
+    assert shuffled.network.has_action_values
