@@ -83,7 +83,7 @@ class LeafSearch(Search):
         self._length = np.zeros(shape, np.int32)
         waiting = np.zeros(shape, np.int32)
         extras = waiting, self._outcome, self._length, float(leaves.winning_return)
-        self._arguments = *self._rule.shared, extras
+        self._arguments: tuple[Any, Any, Any] = *self._rule.shared, extras
         self._edges = np.zeros((4, batch_size * leaves.num_leaves), np.int32)
         self._num_edges = 0
         self._num_left: IntArray = np.zeros(0, np.int32)
@@ -122,11 +122,12 @@ class LeafSearch(Search):
             if array.shape != expected:
                 raise ValueError(f"the model's {name} has shape {array.shape}, expected {expected}")
             arrays.append(array)
-        arrays[2] /= self.leaves.prior_temperature
+        reward, discount, logits, value = arrays
+        logits /= self.leaves.prior_temperature
 
         self._is_selected = False
         fault = leaf_kernels.update_leaves(
-            *self._arguments, self.leaves.proves, tuple(arrays), self._edges
+            *self._arguments, self.leaves.proves, (reward, discount, logits, value), self._edges
         )
         if fault != NO_FAULT:
             self._is_begun = False

@@ -46,7 +46,7 @@ def arrays_of(config: GymConfig) -> list[Array]:
             own = entries.ravel() - first
             count = _num_codes(space) if converter.normalizer is None else None
             codes = count and tuple(np.linspace(low[own].min(), high[own].max(), count).tolist())
-            is_one_hot = entries.size != prod(space.shape)
+            is_one_hot = entries.size != prod(space.shape or ())
             arrays.append(Array(entries, codes or None, is_one_hot))
             start += entries.size
     return arrays

@@ -205,7 +205,7 @@ def _unique_changes(counts: Counts, games: Games) -> float:
     values = _read(counts, games)
     moves = games.continued
     after = values[moves + 1]
-    if counts.partners is not None:
+    if counts.partners is not None and counts.signs is not None:
         passes = games.players[moves] != games.players[moves + 1]
         after = np.where(passes[:, None], after[:, counts.partners] * counts.signs, after)
     changes = np.column_stack([games.actions[moves], after != values[moves]])

@@ -131,7 +131,7 @@ class CountNetwork(CategoricalNetwork):
         self._hands_over = counts.partners is not None
         partners = np.stack([np.arange(shape[0])] * 2)
         signs = np.ones_like(partners)
-        if self._hands_over:
+        if counts.partners is not None and counts.signs is not None:
             partners[1, : self._num_counts] = counts.partners
             signs[1, : self._num_counts] = counts.signs
         self.register_buffer("partners", torch.tensor(partners[..., None]), persistent=False)

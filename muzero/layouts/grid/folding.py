@@ -32,7 +32,7 @@ def foldings(env: EnvConfig, spec: EnvSpec) -> list[IndexArray]:
 
 def best_folding(ways: list[IndexArray], changed: npt.NDArray[np.bool_]) -> IndexArray | None:
     """Returns the one in which moves clearly change neighbors, given `changed` `[T, V]`."""
-    lifts = [_lift(changed[:, channels].any(1)) for channels in ways]
+    lifts = [_lift(changed[:, channels].max(1)) for channels in ways]
     return ways[int(np.argmax(lifts))] if max(lifts) >= LEAST_LIFT else None
 
 
