@@ -2,10 +2,7 @@
 # Atari 100k (100,000 steps, 400,000 frames) for one GPU. It has never been trained to the end.
 # Uses the settings that EfficientZero V1 and V2 share. Where they differ, it uses V2's search,
 # value target and constant learning rate, and V1's priorities and loss weights.
-# Known differences, whose effects have not been measured:
-# - The consistency loss has a projection of two layers instead of three, and no BatchNorm in its
-#   predictor. All recipes share that head, and changing it would break their saved runs.
-# - V2 keeps importance weights at 0.1 or more, and reanalyzes with Gumbel noise. V1 does neither.
+# docs/models.md lists the other differences.
 # experiment=atari_100k env.game=breakout
 defaults:
   - override /env: atari
@@ -38,7 +35,7 @@ selfplay:
 
 targets:
   # 0.997 per frame.
-  discount: 0.988
+  discount: 0.988054
   td_steps: 5
   bootstrap: target_network
   # n-step returns for the newest positions, and for all early in the run; otherwise fresh search

@@ -1,8 +1,9 @@
-# EfficientZero's layer sizes for the Atari 100k benchmark.
+# EfficientZero's layers for the Atari 100k benchmark.
 defaults:
   - efficientzero
   - _self_
 
+layers: efficientzero
 num_blocks: 1
 head_channels: 16
 head_hidden_size: 32

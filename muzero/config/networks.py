@@ -200,6 +200,8 @@ class ResNetConfig(NetworkConfig):
     strided 3x3 ones; it is much cheaper, suits training on a CPU, and needs `downsample` of at
     least 4.
     """
+    layers: str = one_of("muzero", "efficientzero", default="muzero")
+    """With a latent transition: whose [layers](models.md#published-algorithms) to use."""
     head_channels: int = limited(8, AT_LEAST_1)
     """Channels of the 1x1 convolution at the start of each head."""
     head_hidden_size: int = limited(64, AT_LEAST_1)

@@ -5,14 +5,18 @@ from torch.nn import functional as F
 
 
 class SimSiam(nn.Module):
-    """Projection (P1) and predictor (P2) of a flattened latent state."""
+    """Projection (P1) and predictor (P2) of a flattened latent state.
 
-    def __init__(self, latent_size: int, projection_size: int, norm: str):
+    Args:
+        is_deep: Whether P1 has three layers and P2 a normalization, as in the paper.
+    """
+
+    def __init__(self, latent_size: int, projection_size: int, norm: str, is_deep: bool = False):
         super().__init__()
         width = projection_size
 
-        def normalization() -> nn.Module:
-            return nn.BatchNorm1d(width) if norm == "batch" else nn.LayerNorm(width)
+        def normalization(size: int = width) -> nn.Module:
+            return nn.BatchNorm1d(size) if norm == "batch" else nn.LayerNorm(size)
 
         self.projection = nn.Sequential(
             nn.Linear(latent_size, width),
@@ -26,6 +30,9 @@ class SimSiam(nn.Module):
         self.predictor = nn.Sequential(
             nn.Linear(width, bottleneck), nn.ReLU(), nn.Linear(bottleneck, width)
         )
+        if is_deep:
+            self.projection.extend([nn.ReLU(), nn.Linear(width, width), normalization()])
+            self.predictor.insert(1, normalization(bottleneck))
 
     def forward(self, latent: Tensor, with_predictor: bool) -> Tensor:
         """Projects latent states `[B, *L]` to `[B, P]`, optionally through the predictor."""

@@ -159,6 +159,8 @@ class MuZeroNetwork(nn.Module, ABC):
     """Custom `muzero.learner.AuxiliaryLoss` terms by name; empty in the built-in networks."""
     entropy_bonus: float
     """Weight of the policy's entropy, which is subtracted from the loss."""
+    shares_statistics = True
+    """Whether BatchNorm uses one set of statistics for a whole unroll; see `step_norm`."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -6,7 +6,14 @@ from typing import Any
 
 from muzero.config.legacy import transition_of
 from muzero.config.networks import MLPConfig, NetworkConfig
-from muzero.frozen.networks import board_model, chance_mlp, chance_resnet, frame_model, value_prefix
+from muzero.frozen.networks import (
+    board_model,
+    chance_mlp,
+    chance_resnet,
+    efficientzero,
+    frame_model,
+    value_prefix,
+)
 from muzero.layouts.base import Layout
 from muzero.layouts.registry import built_in_layouts
 from muzero.network import custom, encoder, mlp, resnet, seats
@@ -75,6 +82,16 @@ def _of_layout(layout: type[Layout]) -> Model:
     return Model(name, backbone, "changes", (encoder,), build, options, layout.network_problems)
 
 
+def _with_layers(plain: Callable[..., MuZeroNetwork]) -> Callable[..., MuZeroNetwork]:
+    """Returns a function that builds what `network.layers` selects."""
+
+    def build(config: Any, spec: NetworkSpec, **supports: Any) -> MuZeroNetwork:
+        chosen = efficientzero.build if config.layers == "efficientzero" else plain
+        return chosen(config, spec, **supports)
+
+    return build
+
+
 _ALL = ("flat", *IMAGE_ENCODERS)
 
 MODELS = (
@@ -92,13 +109,13 @@ MODELS = (
     Model("SeatNetwork", "mlp", "latent", ("flat",), seats.build, (SEATS,)),
     Model("StochasticMLP", "mlp", "codes", ("flat",), chance_mlp.build),
     Model("FrameModel", "mlp", "frames", ("flat",), frame_model.build, (), frame_model.problems),
-    Model("ResNetNetwork", "resnet", "latent", ("conv",), resnet.build),
+    Model("ResNetNetwork", "resnet", "latent", ("conv",), _with_layers(resnet.build)),
     Model(
         "ValuePrefixResNet",
         "resnet",
         "latent",
         ("conv",),
-        value_prefix.build,
+        _with_layers(value_prefix.build),
         (VALUE_PREFIX,),
         value_prefix.problems,
     ),

@@ -112,7 +112,8 @@ def shared_statistics(network: nn.Module, batch_size: int) -> Iterator[None]:
     further effect.
     """
     norms = [module for module in network.modules() if isinstance(module, _StepNorm)]
-    if not network.training or not norms or norms[0].num_counted is not None:
+    shares = network.training and getattr(network, "shares_statistics", True)
+    if not shares or not norms or norms[0].num_counted is not None:
         yield
         return
     for norm in norms:

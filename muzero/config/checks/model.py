@@ -42,6 +42,8 @@ def unused_by_model(config: Config) -> Unused:
         yield from _unused_by_encoder(network, config.env.num_stacked_frames)
     if isinstance(network, ResNetConfig) and network.value_prefix_size == 0:
         yield ("network.value_prefix_steps",), "network.value_prefix_size is 0"
+    if isinstance(network, ResNetConfig) and transition != "latent":
+        yield ("network.layers",), f"network.transition is {transition}"
     if network.kind == "custom":
         yield (
             ("network.size", "network.hidden_sizes"),

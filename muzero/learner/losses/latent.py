@@ -26,11 +26,13 @@ class Consistency(OptionalLoss):
     ) -> AuxiliaryOutput:
         """Returns the `[K, B]` negative cosines between the two projections, and their `spread`."""
         assert inputs.next_observation is not None
-        with torch.no_grad():
-            observed = network.represent(inputs.next_observation)
-            target = network.project(observed, with_predictor=False)
-        prediction = network.project(unrolled.latents[1:].flatten(0, 1), with_predictor=True)
         mask = inputs.observation_mask
+        num_calls = 1 if network.shares_statistics else len(mask)
+        with torch.no_grad():
+            observed = map(network.represent, inputs.next_observation.chunk(num_calls))
+            target = torch.cat([network.project(x, with_predictor=False) for x in observed])
+        latents = unrolled.latents[1:].flatten(0, 1).chunk(num_calls)
+        prediction = torch.cat([network.project(x, with_predictor=True) for x in latents])
         cosines = negative_cosine(prediction, target).unflatten(0, mask.shape)
         return AuxiliaryOutput(cosines, mask, {"spread": spread(target, mask.flatten())})
 

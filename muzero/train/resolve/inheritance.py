@@ -77,6 +77,10 @@ def inherit(
         if added := _as_overrides(settings):
             logger.info("init_from: using the source's %s (%s)", " ".join(added), _OPT_OUT)
         interface = _interface_to_take(source, recompose(added))
+    # Its weights fit only its own layers, which a recipe may have changed since.
+    layers = [getattr(each.network, "layers", None) for each in (source or config, config)]
+    if None not in layers and layers[0] != layers[1] and "network.layers" not in given:
+        added.append(f"network.layers={layers[0]}")
 
     def with_source(further: list[str]) -> Config:
         composed = recompose([*further, *added])
