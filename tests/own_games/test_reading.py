@@ -12,7 +12,10 @@ from muzero.envs.gym.check_game import game_warnings, random_games
 from muzero.envs.gym.game import GymPosition
 from muzero.envs.registry import describe_env, make_reader
 from muzero.envs.task.probe import Probe
+from muzero.layouts.board.transition import ChangeTransition
 from muzero.layouts.board.view import ActionSquares, BoardView
+from muzero.network.changes.categorical import Change
+from muzero.network.transition import Outcome
 from tests.own_games.games import Cram, after, game_of, id_of
 
 
@@ -146,3 +149,19 @@ def test_check_env_shows_how_the_game_was_read(capsys):
     assert "has 2 player(s)" in printed and "a = blocked" in printed
     assert " to move after " in printed and printed.endswith("no problem found\n")
     assert np.char.count(printed.partition("a = blocked")[0][-110:], ["X", "O"]).tolist() == [1, 1]
+
+
+@pytest.mark.medium
+def test_a_score_is_predicted_and_counted_as_one_number():
+    board = task_of("Boxes").found
+    transition = ChangeTransition(board, board.num_planes, pools=False)
+    torch.nn.init.normal_(transition.change.weight)
+    position = torch.zeros(1, board.num_cells, board.num_planes)
+    position[0, 3, 0] = 1.0
+    change = transition(position, torch.tensor([0]), torch.tensor([5]))
+    spread = change.position[0].std(0)
+    assert board.is_number.sum() == 18
+    assert (spread[board.is_number] < 1e-4).all()
+
+    wrong = transition.errors(Change(torch.zeros_like(position), None), Outcome(position))[0].sum(0)
+    np.testing.assert_allclose(wrong[0], board.num_cells * wrong[board.is_number], rtol=1e-5)

@@ -116,7 +116,9 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
     board = replace(board, counter_steps=_counter_steps(planes, view, handover, games))
     if num_frames > 1:
         board = replace(board, counts_passes=True, pays_only_at_end=_pays_only_at_end(config))
-    board = replace(board, soft_ends=not board.pays_only_at_end)
+    board = replace(
+        board, soft_ends=not board.pays_only_at_end, pools_numbers=isinstance(config, GymConfig)
+    )
 
     evidence = [
         f"the board has {planes.height}x{planes.width} squares",

@@ -83,6 +83,14 @@ class Board(Layout):
     """`[P]` the step of each plane that shows one counter or flag on all squares; 0 for others."""
     pieces: IndexArray | None = None
     """`[A]` for an action that is played wherever a piece stands, its plane; -1 for the others."""
+    pools_numbers: bool = False
+    """Whether the network treats a score or a reserve as one number, although it fills a plane."""
+
+    @property
+    def is_number(self) -> npt.NDArray[np.bool_]:
+        """`[P]` the planes that `pools_numbers` applies to."""
+        is_uniform: npt.NDArray[np.bool_] = (self.entries[0] == self.entries[0, :, :1]).all(1)
+        return is_uniform & self.pools_numbers
 
     @property
     def num_planes(self) -> int:
@@ -147,14 +155,16 @@ class Board(Layout):
         """Keeps the planes, the view and the counters that the source was trained with."""
         theirs = saved_layout(source.env)
         if not isinstance(theirs, Board):
-            return replace(self, counts_passes=False)
+            return replace(self, counts_passes=False, pools_numbers=False)
         of_frames = "name", "encoding", "kwargs"
         is_same = all(
             getattr(source.env, x, None) == getattr(config.env, x, None) for x in of_frames
         )
         shapes = [(each.entries.shape, each.squares.shape) for each in (self, theirs)]
         if not is_same or not (shapes[0] == shapes[1] or _has_same_sizes(source, config)):
-            return replace(self, counts_passes=theirs.counts_passes)
+            return replace(
+                self, counts_passes=theirs.counts_passes, pools_numbers=theirs.pools_numbers
+            )
         return replace(
             theirs,
             has_chance=self.has_chance,

@@ -39,6 +39,8 @@ before the tower has found patterns that hold on every square.
 POOLED_GAIN = 0.3
 MEAN_GAIN = 4.0
 """Means vary less between positions than maxima do."""
+NUMBER_GAIN = 0.25
+"""Factor of scores and reserves. They fill whole planes, and would drown out the pieces."""
 BRANCH_SCALE, THRESHOLD = 0.2, 0.5
 
 
@@ -77,6 +79,8 @@ class BoardNetwork(CategoricalNetwork):
     With chance, one more marks an afterstate.
     """
 
+    gains: Tensor
+
     def __init__(
         self,
         spec: NetworkSpec,
@@ -111,6 +115,9 @@ class BoardNetwork(CategoricalNetwork):
         planes = replace(
             spec, observation_shape=(num_planes + 2, *self._board), num_stacked_frames=1
         )
+        gains = torch.ones(num_planes + 2)
+        gains[: board.num_planes][board.is_number] = NUMBER_GAIN
+        self.register_buffer("gains", gains, persistent=False)
         self.view, self.slots = BoardView(board), ActionSlots(board)
         if pooled_transition:
             self.transition = PooledTransition(board, num_planes)
@@ -161,7 +168,7 @@ class BoardNetwork(CategoricalNetwork):
         """Evaluates positions."""
         side = player.to(position.dtype)[:, None, None].expand(-1, position.shape[1], 1)
         # The plane of ones tells empty squares from the padding.
-        planes = torch.cat((position, side, torch.ones_like(side)), 2)
+        planes = torch.cat((position, side, torch.ones_like(side)), 2) * self.gains
         features, dense = self.tower(to_image(planes, self._board))
         largest, by_square = features.amax(1), self.legal_square(features)
         if self.legal_anywhere is not None:

@@ -50,6 +50,7 @@ class WindowTransition(nn.Module):
     places: Tensor
     """`[N + 1, N]` the inverse: where each square lies in the window around another."""
     is_binary: Tensor
+    is_number: Tensor
 
     def __init__(self, board: Board, num_features: int) -> None:
         """The MLP reads `num_features` of each square."""
@@ -59,6 +60,8 @@ class WindowTransition(nn.Module):
         window, places = _windows(board.height, board.width)
         tables = {"window": window, "places": places, "is_binary": board.is_binary}
         tables["options"] = board.options
+        tables["is_number"] = board.is_number
+        self._has_numbers = bool(board.is_number.any())
         self.squares = ActionSquares(board)
         for name, table in tables.items():
             self.register_buffer(name, torch.tensor(table), persistent=False)
@@ -95,6 +98,8 @@ class WindowTransition(nn.Module):
     def changed(self, position: Tensor, change: Tensor, option: Tensor) -> Tensor:
         """Applies a change to the first planes of a position. Binary planes become logits."""
         position = position[..., : change.shape[2]]
+        if self._has_numbers:
+            change = torch.where(self.is_number, change.mean(1, keepdim=True), change)
         logits = COPY_LOGIT * (2.0 * position - 1.0) + GAIN * change
         result = torch.where(self.is_binary, logits, position + change / GAIN)
         if self.mixing is None:
@@ -112,11 +117,16 @@ class WindowTransition(nn.Module):
         planes, labels = prediction.position, real.state.clamp(0.0, 1.0)
         binary = F.binary_cross_entropy_with_logits(planes, labels, reduction="none")
         numeric = F.smooth_l1_loss(planes, real.state, reduction="none", beta=0.1)
-        return torch.where(self.is_binary, binary, numeric)
+        errors = torch.where(self.is_binary, binary, numeric)
+        # A score counts once. Otherwise a rare change of it would outweigh all other losses.
+        return torch.where(self.is_number, errors / planes.shape[1], errors)
 
 
 class ChangeTransition(WindowTransition):
     """Predicts each square independently, from its message."""
+
+    local_planes: Tensor
+    number_planes: Tensor
 
     def __init__(self, board: Board, num_planes: int, *, pools: bool) -> None:
         """Reads `num_planes` planes, of which it predicts the first ones: those of the board.
@@ -125,7 +135,12 @@ class ChangeTransition(WindowTransition):
             pools: Whether the MLP also reads the largest features of all squares. These include
                 what the last move changed, wherever that was.
         """
-        super().__init__(board, num_planes)
+        numbers = np.flatnonzero(board.is_number)
+        super().__init__(board, num_planes - len(numbers))
+        local = np.setdiff1d(np.arange(num_planes), numbers)
+        self.register_buffer("local_planes", torch.tensor(local), persistent=False)
+        self.register_buffer("number_planes", torch.tensor(numbers), persistent=False)
+        self.numbers = nn.Linear(len(numbers), HIDDEN_SIZE, bias=False) if len(numbers) else None
         self.broadcast = nn.Linear(HIDDEN_SIZE, SQUARE_SIZE + 1)
         self.receive = nn.Linear(num_planes + MESSAGE_SIZE, SQUARE_SIZE)
         self.change = zero_init(nn.Linear(SQUARE_SIZE, board.num_planes))
@@ -142,7 +157,12 @@ class ChangeTransition(WindowTransition):
         if self.summary is not None:
             summary = self.summary[1](GAIN * self.summary[0](position).amax(1))
         square = self.squares(position, player, action)[:, 0]
-        hidden, messages = self.read_window(position, square, player, action, summary)
+        local = position
+        if self.numbers is not None:
+            local = position.index_select(2, self.local_planes)
+            numbers = self.numbers(position[:, 0].index_select(1, self.number_planes))
+            summary = numbers if summary is None else summary + numbers
+        hidden, messages = self.read_window(local, square, player, action, summary)
         shared, turn = self.broadcast(hidden).split((SQUARE_SIZE, 1), 1)
         own = self.receive(torch.cat((position.to(messages.dtype), messages), 2)) + shared[:, None]
         change = self.change(own.relu_())
