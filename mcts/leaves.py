@@ -171,8 +171,9 @@ class LeafSearch(Search):
     def keep_subtrees(
         self, actions: npt.NDArray[np.integer], outcomes: npt.NDArray[np.integer] | None = None
     ) -> KeptSubtrees:
-        """Keep the subtrees with their proofs; see `Search.keep_subtrees`."""
+        """Keep the subtrees with their proofs. Call it again to follow a further move."""
         self._check_updated()
+        self._is_begun |= self._is_kept
         kept = super().keep_subtrees(actions, outcomes)
         for by_node in (self._outcome, self._length):
             by_node[: len(actions)] = np.take_along_axis(by_node[: len(actions)], kept.source, 1)

@@ -259,7 +259,7 @@ class Search:
     ) -> KeptSubtrees:
         """Make the subtree under each played action the new tree, for `begin(kept=True)`.
 
-        Call it again to follow a further move. `result` is unavailable until the next `begin`.
+        `result` is unavailable after this call until the next `begin`.
 
         Args:
             actions: `[B]` action played in each row. With -1 or an unvisited action, the row starts
@@ -270,7 +270,7 @@ class Search:
         Returns:
             The node mapping. The model must move its hidden states accordingly.
         """
-        if not (self._is_begun or self._is_kept):
+        if not self._is_begun:
             raise RuntimeError("Search.keep_subtrees requires a search started with Search.begin")
         check_shape("actions", actions, (self._num_rows,))
         check_integers("actions", actions, -1, self.num_actions - 1, "where -1 starts a new tree")

@@ -34,11 +34,13 @@ class Family(NamedTuple):
 TORCH = "learner.backend=torch search.backend=torch"
 GRID = "env=gym env.id=examples.warehouse:Warehouse-v0"
 BOARD = "env=open_spiel env.game=othello selfplay.num_games=32 replay.min_size=500"
+GO = BOARD.replace("othello", "'go(board_size=9)' search.dynamics=rules")
 LATENT = "experiment=connect_four_latent replay.min_size=1000"
 FAMILIES = {
     "action_values": Family("env=gym env.id=Acrobot-v1", TORCH),
     "grids": Family(GRID, TORCH),
     "boards": Family(BOARD, TORCH),  # training and inference share their convolution
+    "boards_go": Family(GO, TORCH),
     "resnet_inference": Family(LATENT, "search.backend=torch"),
     "mlp_inference": Family("experiment=tictactoe", "search.backend=torch"),
     "glimpses": Family(

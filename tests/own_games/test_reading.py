@@ -12,6 +12,7 @@ from muzero.envs.gym.check_game import game_warnings, random_games
 from muzero.envs.gym.game import GymPosition
 from muzero.envs.registry import describe_env, make_reader
 from muzero.envs.task.probe import Probe
+from muzero.layouts.board.planes import split_levels
 from muzero.layouts.board.transition import ChangeTransition
 from muzero.layouts.board.view import ActionSquares, BoardView
 from muzero.network.changes.categorical import Change
@@ -165,3 +166,11 @@ def test_a_score_is_predicted_and_counted_as_one_number():
 
     wrong = transition.errors(Change(torch.zeros_like(position), None), Outcome(position))[0].sum(0)
     np.testing.assert_allclose(wrong[0], board.num_cells * wrong[board.is_number], rtol=1e-5)
+
+
+def test_a_plane_of_the_turn_becomes_a_flag():
+    player = np.arange(6.0) % 2
+    frames = np.column_stack([np.eye(6, 9), np.tile(1 - 2 * player[:, None], 9), player])
+    planes = split_levels(np.arange(18).reshape(2, 3, 3), frames.astype(np.float32))
+    assert planes.is_binary.all()
+    assert planes.read(frames)[:, 1, 0].tolist() == (1 - player).tolist()

@@ -108,13 +108,14 @@ def test_restored_self_play_continues_its_plans(monkeypatch):
 @pytest.mark.parametrize(
     ("task", "settings", "roles"),
     [
-        (TASK, "", ROLES),
-        (f"{TASK} env.kwargs.bump_cost=0.5", "", ROLES),
+        (TASK, "", ("selfplay", "evaluation")),
+        (TASK, "reanalyze.graph_simulations=16", ROLES),
+        (f"{TASK} env.kwargs.bump_cost=0.5", "", ("selfplay", "evaluation")),
         (f"{TASK} env.kwargs.bump_cost=-0.005", "", ()),
         (TASK, "reanalyze=off", ("selfplay", "evaluation")),
         (TASK, "reanalyze.horizon=3", ("selfplay", "evaluation")),
-        (TASK, "selfplay.num_simulations=2", ("reanalyze", "evaluation")),
-        (TASK, "evaluation.num_simulations=8", ("selfplay", "reanalyze")),
+        (TASK, "selfplay.num_simulations=2", ("evaluation",)),
+        (TASK, "evaluation.num_simulations=8", ("selfplay",)),
         (TASK, "search.dynamics=rules", ()),
         (TASK, "search.revisit_cost=0", ()),
         *((f"{TASK} env.kwargs.draws={x}", "", ()) for x in ("np_random", "own", "global")),

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.medium
 
 
 @pytest.fixture(
-    scope="module", params=["grid", "grid reanalyze.graph_simulations=0", "table", "sprites"]
+    scope="module", params=["grid", "grid reanalyze.graph_simulations=16", "table", "sprites"]
 )
 def run(request):
     layout, _, own = request.param.partition(" ")

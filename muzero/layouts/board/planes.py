@@ -132,6 +132,8 @@ def split_levels(channels: IndexArray, frames: FloatArray, arrays: Sequence[Arra
         if is_one and allowed and len(allowed) > 2 and num_steps <= MAX_STEP_PLANES:
             # Steps can be predicted exactly, and swapped with those of the other player.
             planes += [(entries, list(allowed[step:]), True) for step in range(1, len(allowed))]
+        elif not is_binary and _shows_turn(seen, frames[:, -1]):
+            planes.append((entries, values[-1:], True))  # such as 1 and -1, predicted as a flag
         elif is_binary or would_merge or len(values) > MAX_LEVELS or (seen == seen[:, :1]).all():
             planes.append((entries, [], is_binary))
         else:
@@ -143,6 +145,12 @@ def split_levels(channels: IndexArray, frames: FloatArray, arrays: Sequence[Arra
     levels = np.array([each + [np.nan] * (size - len(each)) for each in all_levels], np.float64)
     _, height, width = channels.shape
     return Planes(height, width, np.array(all_entries), levels, np.array(are_binary))
+
+
+def _shows_turn(seen: FloatArray, player: FloatArray) -> bool:
+    """Returns whether a channel `[T, N]` has one value for each player to move."""
+    sides = [np.unique(seen[player == each]) for each in np.unique(player)]
+    return [len(each) for each in sides] == [1, 1] and bool(sides[0] != sides[1])
 
 
 def find_counter_steps(before: FloatArray, after: FloatArray) -> npt.NDArray[np.float64]:
