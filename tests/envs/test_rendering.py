@@ -81,11 +81,11 @@ def test_skipped_frames_are_not_rendered() -> None:
 
 @pytest.mark.parametrize("given", [None, "human"])
 def test_image_is_rendered_regardless_of_the_training_render_mode(given: str | None) -> None:
-    class Drawn(Undrawn):
+    class DrawnIfAsked(Undrawn):
         def render(self) -> Any:
             return np.full((2, 3, 3), 7) if self.render_mode == "rgb_array" else None
 
-    stage = stage_of(Drawn, render_mode=given)
+    stage = stage_of(DrawnIfAsked, render_mode=given)
     assert np.asarray(stage.reset(0).picture).tolist() == np.full((2, 3, 3), 7).tolist()
 
 
