@@ -12,7 +12,7 @@ from gymnasium import spaces
 import muzero
 from muzero.config.store import load_config
 from muzero.envs import probe_progress
-from muzero.envs.gym import batched
+from muzero.envs.gym import players
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve.command import Command
 from muzero.train.summary import summary
@@ -138,7 +138,7 @@ def test_a_game_is_probed_once_and_shows_its_progress(monkeypatch, capsys):
     moves = []
     step = Claims.step
     monkeypatch.setattr(Claims, "step", lambda *given: moves.append(1) or step(*given))
-    monkeypatch.setattr(batched, "_REPEATS_TURNS", {})
+    monkeypatch.setattr(players, "_KNOWN", {})
     monkeypatch.setattr(probe_progress, "time", SimpleNamespace(monotonic=lambda: len(moves) / 50))
     resolved(f"{CLAIMS} env.kwargs.shape=[3,4]")
     assert len(moves) < 10_000
