@@ -235,7 +235,8 @@ def omitted_state(config: EnvConfig, played: RandomPlay) -> str | None:
         f"{played.num_steps:,} random positions, an observation that had been seen before had "
         "different legal actions. Unless the network observes the mask, as that of action values "
         f"does, it cannot tell such positions apart, which limits how well it can play. {fix}, or "
-        "raise env.num_stacked_frames if recent frames reveal that state"
+        "raise env.num_stacked_frames if recent frames reveal that state. Otherwise "
+        "search.max_depth=1 keeps a learned model from searching moves that are illegal"
     )
 
 
