@@ -168,9 +168,9 @@ def test_a_score_is_predicted_and_counted_as_one_number():
     np.testing.assert_allclose(wrong[0], board.num_cells * wrong[board.is_number], rtol=1e-5)
 
 
-def test_a_plane_of_the_turn_becomes_a_flag():
+def test_a_plane_of_the_turn_becomes_flags():
     player = np.arange(6.0) % 2
     frames = np.column_stack([np.eye(6, 9), np.tile(1 - 2 * player[:, None], 9), player])
     planes = split_levels(np.arange(18).reshape(2, 3, 3), frames.astype(np.float32))
-    assert planes.is_binary.all()
-    assert planes.read(frames)[:, 1, 0].tolist() == (1 - player).tolist()
+    assert planes.is_binary[:3].all()
+    assert planes.read(frames)[:2, 1:, 0].tolist() == [[0, 1, 0], [1, 0, 0]]

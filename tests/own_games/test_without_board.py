@@ -11,7 +11,7 @@ from gymnasium import spaces
 from muzero.config.compose import compose_unchecked
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve.order import adapt, complete
-from tests.own_games.games import Game, codes, id_of
+from tests.own_games.games import Game, codes
 
 
 class Market(Game):
@@ -95,8 +95,8 @@ for each in (Market, Tolls, Scatter, Slide):
 
 @cache
 def resolved(name, *settings):
-    env_id = id_of(name) if name == "Isolation" else f"{__name__}:Plain{name}-v0"
-    overrides = ["env=gym", f"env.id={env_id}", *settings]
+    own = "env=gym", f"env.id={__name__}:Plain{name}-v0"
+    overrides = [*(("env=open_spiel", f"env.game={name}") if name.islower() else own), *settings]
     config = compose_unchecked(overrides)
     return complete(adapt(config, overrides, lambda more: compose_unchecked([*overrides, *more])))
 
@@ -131,13 +131,15 @@ def test_moves_that_are_too_varied_get_a_latent_model():
 
 
 @pytest.mark.medium
-def test_only_short_runs_on_a_board_favor_the_ends_of_games():
-    short = resolved("Isolation", "runtime.minutes=2", "runtime.overlap=false")
+def test_only_short_runs_of_long_games_favor_their_ends():
+    one_core = "runtime.minutes=2", "runtime.overlap=false"
+    assert not resolved("tic_tac_toe", *one_core).replay.prioritized
+    short = resolved("othello", *one_core)
     assert short.replay.prioritized
     assert short.selfplay.progressive_simulations == [2]
     assert short.evaluation.play_leaves == 16
 
-    longer = resolved("Isolation", "runtime.minutes=9", "search.kind=puct")
+    longer = resolved("othello", "runtime.minutes=9", "search.kind=puct")
     assert not longer.replay.prioritized
     assert not longer.selfplay.progressive_simulations
     assert longer.evaluation.play_leaves == 0

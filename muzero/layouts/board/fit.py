@@ -21,6 +21,8 @@ SHORT_RUN = 3.0
 """In core minutes. Less gets two residual blocks."""
 FEW_MINUTES = 8.0
 """In core minutes. Longer runs can afford uniform replay, whose values have no bias."""
+RARE_ENDS = 40
+"""Moves of a random game. In shorter ones, uniform replay has enough ends."""
 FIRST_SEARCHES: Settings = {
     "selfplay.progressive_simulations": [2],
     "selfplay.progressive_steps": [150],
@@ -95,13 +97,14 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     if task.has_chance:
         # Chance decides the legal moves, and the model's search stops before it needs them.
         return command.choose({"learner.legal_loss_weight": 0.5}, "the game has chance")
-    return _fit_short_run(fit_legal_weight(command, spec))
+    return _fit_short_run(fit_legal_weight(command, spec), task)
 
 
-def _fit_short_run(command: Command) -> Command:
+def _fit_short_run(command: Command, task: TaskDescription) -> Command:
     """Spends a few minutes of self-play on the ends of games, from which the rest is learned."""
     config = command.config
     is_short = (core_minutes(config) or FEW_MINUTES) < FEW_MINUTES
+    is_short &= task.game_length >= RARE_ENDS
     plays = config.replay.max_env_steps is None and not config.data.paths
     if not (is_short and plays and config.search.dynamics == "learned") or config.init_from:
         return command

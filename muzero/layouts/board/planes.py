@@ -129,12 +129,11 @@ def split_levels(channels: IndexArray, frames: FloatArray, arrays: Sequence[Arra
         values = np.unique(seen).tolist()
         is_binary = set(values) <= {0.0, 1.0}
         would_merge = len({round(value * LEVEL_STEPS) for value in values}) < len(values)
+        is_quantity = (seen == seen[:, :1]).all() and not _shows_turn(seen, frames[:, -1])
         if is_one and allowed and len(allowed) > 2 and num_steps <= MAX_STEP_PLANES:
             # Steps can be predicted exactly, and swapped with those of the other player.
             planes += [(entries, list(allowed[step:]), True) for step in range(1, len(allowed))]
-        elif not is_binary and _shows_turn(seen, frames[:, -1]):
-            planes.append((entries, values[-1:], True))  # such as 1 and -1, predicted as a flag
-        elif is_binary or would_merge or len(values) > MAX_LEVELS or (seen == seen[:, :1]).all():
+        elif is_binary or would_merge or len(values) > MAX_LEVELS or is_quantity:
             planes.append((entries, [], is_binary))
         else:
             planes += [(entries, [value], True) for value in values if value or not arrays]
