@@ -57,9 +57,7 @@ FIRST_LEAVES, VISITS_PER_LEAF = 3, 3
 
 
 @inlined
-def _choose(
-    row: Row, rule: Rule, proofs: Proofs, waiting: IntArray, reduction: float, node: int
-) -> int:
+def _choose(row: Row, rule: Rule, proofs: Proofs, waiting: IntArray, node: int) -> int:
     """Return the key that PUCT selects, without waiting leaves and proved losses."""
     base, floats, ints, layout = row
     record = record_of(base, node)
@@ -73,13 +71,11 @@ def _choose(
     bonus = rule.exploration[int(floats[record + VISITS]) + waiting[node]]
     best = BLOCKED
     highest = -math.inf
-    tried = 0.0
     for slot in range(ints[record + NUM_CHILDREN]):
         edge = blocks + edge_of(slot)
         key = int(ints[edge + KEY_OFFSET])
         child = node_of(key, ints)
         visits = floats[record_of(base, child) + VISITS]
-        tried += floats[edge + PRIOR_OFFSET]
         if visits == 0 or edge_outcome(row, proofs, child) <= -proofs.winning:
             continue
         score = (floats[edge] - first_lane(offset)) * first_lane(inverse)
@@ -88,7 +84,7 @@ def _choose(
             best = key
             highest = score
 
-    score = unvisited - reduction * math.sqrt(tried) + bonus * floats[record + FREE_PRIOR]
+    score = unvisited + bonus * floats[record + FREE_PRIOR]
     is_better = score > highest or (score == highest and free < action_of(best, ints))
     return make_key(free, 0, ints) if is_better and free != NOTHING_LEFT else best
 
@@ -139,7 +135,6 @@ def select_leaves(
     constants: Constants,
     trees: Trees,
     extras: Extras,
-    reduction: float,
     num_leaves: int,
     num_left: IntArray,
     selection: IntArray,
@@ -163,12 +158,12 @@ def select_leaves(
             if num_left[index] == 0:
                 break
             node = 0
-            key = _choose(row, rule, proofs, waiting, reduction, node)
+            key = _choose(row, rule, proofs, waiting, node)
             while key != BLOCKED and node_of(key, ints) != 0:
                 node = node_of(key, ints)
                 if not math.isnan(proofs.outcome[node]):
                     break
-                key = _choose(row, rule, proofs, waiting, reduction, node)
+                key = _choose(row, rule, proofs, waiting, node)
             if key == BLOCKED:
                 break
 

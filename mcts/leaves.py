@@ -36,15 +36,11 @@ class LeafSettings:
     """A return that no move can exceed. One move with it proves a node."""
     prior_temperature: float = 1.0
     """Divides the logits. Above 1, the search also tries moves that a sharp policy rules out."""
-    urgency_reduction: float = 0.0
-    """Unvisited actions lose this times the square root of the visited actions' total prior."""
 
     def __post_init__(self) -> None:
         for name in ("num_leaves", "winning_return", "prior_temperature"):
             if not getattr(self, name) > 0:
                 raise ValueError(f"{name}={getattr(self, name)!r}: must be above 0")
-        if not 0 <= self.urgency_reduction < math.inf:
-            raise ValueError(f"urgency_reduction={self.urgency_reduction!r}: must be at least 0")
 
 
 class LeafSearch(Search):
@@ -103,10 +99,9 @@ class LeafSearch(Search):
         """Return the next edges to evaluate, or None if all rows are done."""
         if not self._is_begun:
             raise RuntimeError("Call Search.begin before Search.select")
-        options = float(self.leaves.urgency_reduction), self.leaves.num_leaves
         while not self._is_selected and self._num_left.any():
             self._num_edges = leaf_kernels.select_leaves(
-                *self._arguments, *options, self._num_left, self._edges
+                *self._arguments, self.leaves.num_leaves, self._num_left, self._edges
             )
             self._is_selected = self._num_edges > 0
         return Selection(*self._edges[:, : self._num_edges]) if self._is_selected else None

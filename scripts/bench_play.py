@@ -57,14 +57,14 @@ def load(run: str, simulations: int, leaves: int) -> Agent:
     return muzero.load_agent(run, num_simulations=simulations, batch_size=1, overrides=overrides)
 
 
-def speed(agent: Agent, states: list[Any]) -> float:
+def speed(agent: Agent, states: list[Any], seconds: float | None) -> float:
     """Returns the simulations per CPU second."""
-    agent.choose(states[0])
+    agent.choose(states[0], seconds=seconds)
     before = agent.effort.simulations
     start = time.process_time()
     for state in states[1:]:
         agent.reset()
-        agent.choose(state)
+        agent.choose(state, seconds=seconds)
     return (agent.effort.simulations - before) / (time.process_time() - start)
 
 
@@ -74,7 +74,8 @@ def compare(run: str, options: argparse.Namespace) -> None:
     game = make_game(agents[0].env_config)
     openings = draw_setups(game, games=10, max_opening_moves=20, seed=0)[::2]
     states = [opening_state(game, setup) for setup in openings]
-    former, faster = (speed(agent, states) for agent in agents)
+    former = speed(agents[0], states, None)
+    faster = speed(agents[1], states, 0.5)
     print(f"{run}: {faster:,.0f} simulations per second instead of {former:,.0f}", flush=True)
     if not options.games:
         return

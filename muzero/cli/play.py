@@ -49,7 +49,7 @@ class PlayArguments:
     strength: str = "strong"
     """Playing strength of the agent: `easy`, `medium` or `strong`."""
     simulations: int | None = None
-    """Simulations per move; null uses the run's setting, or what an engine's clock allows."""
+    """Simulations per move; null uses the run's setting, or up to 800 with `uci`."""
     seconds: float | None = None
     """Time per move in a board game. With `evaluation.play_leaves`, it replaces the run's number
     of simulations.
@@ -258,7 +258,7 @@ def _serve_uci(analyst: "Analyst", step: int, arguments: PlayArguments, output: 
     engine = Engine(
         game.new_initial_state(),
         partial(analyst.analyse, step=step),
-        analyst.simulations_for(DEFAULT_SIMULATIONS, seconds) if count is None else count,
+        analyst.simulations_for(DEFAULT_SIMULATIONS, arguments.seconds) if count is None else count,
         output,
         is_anytime=analyst.is_anytime,
         seconds=seconds,

@@ -44,7 +44,7 @@ COUPLINGS = {
         needs_change=True,
     ),
     "play_tree": Coupling(
-        PLAY_TREE, "single positions are searched like those of training", needs_change=True
+        PLAY_TREE, "moves with a time get the search of training", needs_change=True
     ),
     "loops": Coupling(("search.revisit_cost",), "with 0, no graph search, since loops may pay"),
     "evaluation_simulations": Coupling(

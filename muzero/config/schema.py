@@ -276,8 +276,8 @@ class EvaluationConfig:
     """
     play_leaves: int = limited(0, Range(0, 256))
     """In a two-player game without chance: the leaves per network call of the
-    [search for play](search.md#search-for-play), which `Agent.choose`, `muzero-play` and the
-    engines use. 0 uses the search of training, as batches of games always do.
+    [search for play](search.md#search-for-play), which is used if a move has a time. 0 uses the
+    search of training, as a number of simulations always does.
     """
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,

@@ -238,14 +238,13 @@ class Agent:
             raise ValueError("there is no legal action here: the episode is over")
         observation = self.frames.see(seen.observation[0])
         (memory,) = self._recall([None])
-        budget = 0 if self.settings is None else self.settings.num_simulations
         decision = self.actor.decide(
             observation,
             legal,
             seen.states,
             [memory],
             is_due=None if seconds is None else lambda: time.monotonic() >= deadline,
-            single=Single(seen.line, budget if seconds is None else max(budget, MAX_SIMULATIONS)),
+            single=None if seconds is None else Single(seen.line, MAX_SIMULATIONS),
         )
         if decision.searched is None:
             choice = planned_choice(self.actor, self.translator, memory.plan.moves, legal[0])

@@ -138,6 +138,7 @@ class Analyst:
         # With chance codes, each move takes two nodes.
         self._unroller: SearchModel = builder.model(1, 2 * MAX_UNROLL)
         self._actor: Actor | None = None
+        self._playing: Actor | None = None
         self._model: SearchModel | None = None
         self._planner: Planner | None = None
         if agent_plans(builder.config):
@@ -155,7 +156,7 @@ class Analyst:
 
     @property
     def is_anytime(self) -> bool:
-        """Whether a search can use any time well, and continues the last one of its position."""
+        """Whether a timed search can use any time well, and continues the last one of its position."""
         return self.builder.config.evaluation.play_leaves > 0
 
     def simulations_for(self, num_simulations: int, seconds: float | None) -> int:
@@ -194,6 +195,7 @@ class Analyst:
         allowed: Sequence[int] | None = None,
         seconds: float = math.inf,
         is_due: Callable[[], bool] = lambda: False,
+        is_timed: bool = False,
     ) -> Analysis:
         """Search a position in which a player is to move. Actions have the game's numbers.
 
@@ -205,6 +207,7 @@ class Analyst:
             allowed: Restricts the search to these legal actions at the root.
             seconds: Time limit of this search, if it is lower than `time_limit`.
             is_due: Ends the search like a time limit, once it returns True.
+            is_timed: Whether the time is meant to end it, which selects any search for play.
 
         Raises:
             RequestError: `stale` if the search was cancelled, or `busy` if it timed out waiting for
@@ -212,13 +215,15 @@ class Analyst:
         """
         deadline = self._clock() + min(self.time_limit, seconds)
         with self._exclusive():
-            actor = self._prepare(step, num_simulations)
+            plays = is_timed and self.is_anytime
+            self.check_simulations(num_simulations)
+            actor = self._playing_actor(step) if plays else self._prepare(step, num_simulations)
             numbering, mover = UNCHANGED, 0
             line = None
             if not isinstance(seen, AgentInput):
                 player, states = self._board_player(), [seen]
                 numbering, mover = player.numbering, int(player.to_play(states)[0])
-                line = player.line(seen) if self.is_anytime else None
+                line = player.line(seen) if plays else None
                 seen = AgentInput(player.observations(states), player.legal(states), states)
             if allowed is not None:
                 mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
@@ -230,7 +235,7 @@ class Analyst:
                 None if seen.memory is None else [seen.memory],
                 is_due=lambda: is_cancelled() or is_due() or self._clock() >= deadline,
                 explains=True,
-                single=Single(line, num_simulations),
+                single=Single(line, num_simulations) if plays else None,
             )
             if is_cancelled():
                 raise RequestError("stale", "the position changed during the search")
@@ -340,21 +345,27 @@ class Analyst:
             raise RequestError("unknown", f"checkpoint {step} cannot be loaded: {error}") from error
         self._step = None  # stays None until every model has the new weights
         planned = None if self._planner is None else self._planner.model.network
-        for model in (self._unroller, self._model, planned):
+        playing = None if self._playing is None else self._playing.model
+        for model in (self._unroller, self._model, planned, playing):
             if model is not None:
                 model.load(self._weights, step)
         self._step = step
 
+    def _playing_actor(self, step: int) -> Actor:
+        """Return the actor of timed searches, whose `play_search` allocates its own tree."""
+        self._load(step)
+        if self._playing is None:
+            model = self.builder.model(self.builder.config.evaluation.play_leaves, 1)
+            model.load(self._weights, step)
+            self._playing = self.builder.analysing_actor(model, 1)
+        return self._playing
+
     def _prepare(self, step: int, num_simulations: int) -> Actor:
         """Return the actor for this simulation count and checkpoint."""
-        self.check_simulations(num_simulations)
         self._load(step)
-        rows = max(self.builder.config.evaluation.play_leaves, 1)
-        if self.is_anytime:
-            num_simulations = 1  # its search allocates a tree of its own
         # Under a clock, every search has another size, and building a network takes too long.
         if self._model is None or num_simulations > self._model_simulations:
-            self._model = self.builder.model(rows, num_simulations)
+            self._model = self.builder.model(1, num_simulations)
             self._model.load(self._weights, step)
             self._model_simulations = num_simulations
         if self._actor is None or num_simulations != self._num_simulations:

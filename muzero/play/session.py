@@ -1,6 +1,5 @@
 """A game between the user and an agent: moves, turn order, undo and hints."""
 
-import math
 from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any
@@ -86,7 +85,10 @@ class Session(Versioned):
 
     def warm_up(self) -> None:
         """Run one search, so that kernel compilation does not count against the time limit."""
-        self.analyst.analyse(self.position.state, self.step, self.num_simulations)
+        is_timed = self.seconds is not None
+        self.analyst.analyse(
+            self.position.state, self.step, self.num_simulations, is_timed=is_timed
+        )
 
     def new_game(self, version: int, moves: Sequence[int] = (), seed: int | None = None) -> None:
         """Start a new game and play `moves`. Raises RequestError if one of them is illegal.
@@ -181,13 +183,15 @@ class Session(Versioned):
             if position.is_over:
                 raise RequestError("game_over", "the game is over at this position")
             step = self.step
-            seconds = self.seconds or math.inf
+            timed: dict[str, Any] = (
+                {"seconds": self.seconds, "is_timed": True} if self.seconds else {}
+            )
             num_simulations = self.analyst.simulations_for(self.num_simulations, self.seconds)
             known = position.analysis
             if known and (known.step, known.planned) == (step, num_simulations):
                 return known
         analysis = self.analyst.analyse(
-            position.state, step, num_simulations, lambda: self.version != version, seconds=seconds
+            position.state, step, num_simulations, lambda: self.version != version, **timed
         )
         with self.lock:
             self.check_version(version)

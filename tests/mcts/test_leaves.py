@@ -89,12 +89,15 @@ def test_batches_are_full_and_each_leaf_is_backed_up_once():
     np.testing.assert_allclose(tree.values, returns / tree.visits, atol=1e-4)
 
 
-def test_temperature_and_reduction_change_the_breadth():
-    def breadth(**leaves):
-        return (searched(leaf_search(**leaves))[1].visits > 0).sum()
+def test_a_temperature_divides_the_logits():
+    search = leaf_search(prior_temperature=2.0)
+    model, _ = searched(search)
+    root, legal = RandomModel(3).roots()
+    weights = np.exp(root.prior_logits / 2.0) * legal
+    np.testing.assert_allclose(search.tree.priors[:, 0], weights / weights.sum(1)[:, None], 1e-5)
 
-    assert breadth(urgency_reduction=2.0) < breadth(urgency_reduction=0.5)
-    assert breadth(urgency_reduction=0.5) < breadth(urgency_reduction=0.5, prior_temperature=9.0)
+    weights = np.exp(model.outputs([model.paths[0, 1]]).prior_logits[0] / 2.0)
+    np.testing.assert_allclose(search.tree.priors[0, 1], weights / weights.sum(), 1e-5)
 
 
 class Solver:

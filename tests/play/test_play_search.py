@@ -24,10 +24,15 @@ def after(name, *moves):
     return state
 
 
-def simulations(agent, state, **options):
+def simulations(agent, state, seconds=600.0):
     before = agent.effort.simulations
-    choice = agent.choose(state, **options)
+    choice = agent.choose(state, seconds=seconds)
     return choice, agent.effort.simulations - before
+
+
+@pytest.fixture(autouse=True)
+def small_trees(monkeypatch):
+    monkeypatch.setattr("muzero.evaluation.agent.MAX_SIMULATIONS", 64)
 
 
 @pytest.fixture(scope="module")
@@ -58,7 +63,7 @@ def test_the_tree_below_both_moves_is_kept_until_reset(agent):
 
 
 def test_another_line_or_new_weights_start_a_new_tree(agent):
-    agent.choose(after("othello", 19))
+    simulations(agent, after("othello", 19))
     assert simulations(agent, after("othello", 26))[1] == 64
     assert simulations(agent, after("othello", 26))[1] == 0
     agent.model.network.version += 1
@@ -67,8 +72,8 @@ def test_another_line_or_new_weights_start_a_new_tree(agent):
 
 def test_a_latent_model_keeps_no_tree_that_it_only_imagined():
     agent = muzero.load_agent("builtin:connect_four", num_simulations=32, batch_size=1)
-    move = agent.choose(after("connect_four")).action
-    assert simulations(agent, after("connect_four", move))[1] == 32
+    move = simulations(agent, after("connect_four"))[0].action
+    assert simulations(agent, after("connect_four", move))[1] == 64
 
 
 def test_the_rules_prove_an_endgame(agent):
@@ -82,10 +87,10 @@ def test_the_rules_prove_an_endgame(agent):
     assert choice.value == pytest.approx(exact, abs=0.1)
 
 
-def test_a_time_replaces_the_simulations(agent, monkeypatch):
+def test_the_time_ends_a_search(agent, monkeypatch):
     clock = itertools.count()
     monkeypatch.setattr("muzero.evaluation.agent.time.monotonic", lambda: next(clock))
-    assert 64 < simulations(agent, after("othello"), seconds=12)[1] <= 12 * 16
+    assert 4 < simulations(agent, after("othello"), seconds=4)[1] < 30
     with pytest.raises(ValueError, match="seconds=0: must be above 0"):
         agent.choose(after("othello"), seconds=0)
 
@@ -95,8 +100,14 @@ def test_a_setting_of_the_search_keeps_its_effect():
     few = "search.max_num_considered_actions=2"
     assert load_config(folder).evaluation.play_leaves == 16
     assert load_config(folder, [few, "evaluation.play_leaves=4"]).evaluation.play_leaves == 4
-    visits = muzero.load_agent(OTHELLO, overrides=[few]).choose(after("othello")).visits
+    visits = simulations(muzero.load_agent(OTHELLO, overrides=[few]), after("othello"))[0].visits
     assert sorted(visits.values()) == [0, 0, 32, 32]
+
+
+def test_a_number_of_simulations_gets_the_search_of_training(agent):
+    state = after("othello", 19)
+    former = muzero.load_agent(OTHELLO, num_simulations=64, overrides=["evaluation.play_leaves=0"])
+    assert agent.choose(state).visits == former.choose(state).visits
 
 
 def test_an_unsupported_run_names_the_setting():
@@ -113,7 +124,7 @@ def test_the_page_takes_seconds_or_simulations():
     assert session.analyse(session.version).made == 8
 
     session.change(session.version, seconds=6.0)
-    assert 8 < session.analyse(session.version).made <= 8 + 6 * 16
+    assert 8 < session.analyse(session.version).made <= 6 * 16
     session.change(session.version, num_simulations=5)
     assert (session.seconds, session.analyse(session.version).made) == (None, 5)
     with pytest.raises(RequestError, match="seconds=31: must be between 0 and 30"):

@@ -168,9 +168,9 @@ def test_analysis_is_cached(session):
 def test_search_is_discarded_if_game_changes(session, monkeypatch):
     searching = session.analyst.analyse
 
-    def overtaken(*arguments, **options):
+    def overtaken(*arguments):
         session.undo(session.version)
-        return searching(*arguments, **options)
+        return searching(*arguments)
 
     session.play(session.version, 4)
     monkeypatch.setattr(session.analyst, "analyse", overtaken)

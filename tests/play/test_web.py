@@ -134,7 +134,7 @@ def test_search_does_not_block_reads_and_is_cancelled_by_undo(client):
     version = session.version
     entered, searching = threading.Event(), session.analyst.analyse
 
-    def slow(state, step, simulations, is_cancelled, seconds):
+    def slow(state, step, simulations, is_cancelled):
         entered.set()
         for _ in range(3000):
             if is_cancelled():
@@ -159,7 +159,7 @@ def test_closing_ends_searches_and_idle_connections():
     session = make_session(*TIC_TAC_TOE, side="second")
     entered, ended = threading.Event(), threading.Event()
 
-    def endless(state, step, simulations, is_cancelled, seconds):
+    def endless(state, step, simulations, is_cancelled):
         entered.set()
         while not is_cancelled():
             threading.Event().wait(0.01)

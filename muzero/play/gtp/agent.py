@@ -32,10 +32,13 @@ def agent_engine(
         limit = min(on_clock, seconds)
         is_timed = uses_clock and limit < math.inf
         count = analyst.simulations_for(num_simulations, limit if is_timed else None)
-        return analyst.analyse(state, step, count, allowed=allowed, seconds=limit).best_action
+        return analyst.analyse(
+            state, step, count, allowed=allowed, seconds=limit, is_timed=is_timed
+        ).best_action
 
     engine = Engine(game, choose)
     # The first search loads the kernels, which must not happen on the game's clock.
     state = game.new_initial_state()
+    analyst.analyse(state, step, num_simulations, seconds=0.0)
     choose(state, state.legal_actions(), 0.0)
     return engine

@@ -5,6 +5,7 @@ import re
 import threading
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
 from typing import TextIO
 
 from muzero.envs.open_spiel.games.chess_moves import WHITE, parse_move
@@ -113,6 +114,9 @@ class Engine:
         """Loads the kernels and allocates the model, which must not happen on the game's clock."""
         count = self._options["Simulations"]
         self._thread.submit(self._analyse, self._start, num_simulations=count, seconds=0.0).result()
+        if self._is_anytime:
+            search = partial(self._analyse, num_simulations=count, seconds=0.0, is_timed=True)
+            self._thread.submit(search, self._start).result()
 
     def _introduce(self) -> None:
         self._send(f"id name muzero-trainer {__version__}")
@@ -191,7 +195,7 @@ class Engine:
             limits.numbers.get("depth", math.inf),
             waits=bool(limits.flags & {"infinite", "ponder"}),
             default_move=drawn[0] if drawn else NO_MOVE,
-            is_anytime=self._is_anytime,
+            is_anytime=self._is_anytime and seconds < math.inf,
         )
         self._search = MoveSearch(self._analyse, request, self._send)
         self._running = self._thread.submit(self._search.run)

@@ -35,6 +35,7 @@ class Analyse(Protocol):
         allowed: Sequence[int] | None = ...,
         seconds: float = ...,
         is_due: Callable[[], bool] = ...,
+        is_timed: bool = ...,
     ) -> Analysis:
         """Searches a position."""
         ...
@@ -54,7 +55,7 @@ class Request(NamedTuple):
     default_move: str = NO_MOVE
     """The answer if nothing is searched."""
     is_anytime: bool = False
-    """See `Analyst.is_anytime`."""
+    """Whether it gets the search for play; see `Analyst.is_anytime`."""
 
 
 class MoveSearch:
@@ -115,6 +116,7 @@ class MoveSearch:
                 allowed=request.allowed,
                 seconds=interval,
                 is_due=is_due,
+                is_timed=True,
             )
             self._report(analysis)
             is_done = analysis.proof is not None or analysis.made >= request.simulations

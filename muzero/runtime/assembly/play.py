@@ -1,4 +1,4 @@
-"""Builds the search for single positions from a run's config."""
+"""Builds the search for moves with a time from a run's config."""
 
 import math
 
@@ -10,9 +10,9 @@ from muzero.evaluation.play_search import PlaySearch
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, SearchModel
 
-EXPLORATION, URGENCY_REDUCTION = 0.625, 0.1
-"""PUCT's c1, and see `LeafSettings`. Both apply to values that are normalized to [0, 1]."""
-PRIOR_TEMPERATURE = 1.4
+EXPLORATION = 0.3
+"""PUCT's c1, for values that are normalized to [0, 1]."""
+PRIOR_TEMPERATURE = 3.0
 """Policies that were trained on a few Gumbel simulations are too sharp for a long search."""
 
 
@@ -48,7 +48,6 @@ def play_search(
         proves=isinstance(model, NetworkRulesModel),
         winning_return=furthest if is_bounded and _bounds_every_position(config) else math.inf,
         prior_temperature=PRIOR_TEMPERATURE,
-        urgency_reduction=URGENCY_REDUCTION,
     )
     return PlaySearch(model, settings, leaves, spec.num_actions)
 
