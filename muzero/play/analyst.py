@@ -156,7 +156,7 @@ class Analyst:
 
     @property
     def is_anytime(self) -> bool:
-        """Whether a timed search can use any time well, and continues the last one of its position."""
+        """Whether a timed search can stop at any time, and continues the tree of the last."""
         return self.builder.config.evaluation.play_leaves > 0
 
     def simulations_for(self, num_simulations: int, seconds: float | None) -> int:

@@ -71,7 +71,7 @@ def test_another_line_or_new_weights_start_a_new_tree(agent):
 
 
 def test_a_latent_model_keeps_no_tree_that_it_only_imagined():
-    agent = muzero.load_agent("builtin:connect_four", num_simulations=32, batch_size=1)
+    agent = muzero.load_agent("builtin:connect_four", overrides=["evaluation.play_leaves=16"])
     move = simulations(agent, after("connect_four"))[0].action
     assert simulations(agent, after("connect_four", move))[1] == 64
 

@@ -235,7 +235,8 @@ def test_transition_learns_the_moves_of_unseen_games():
     for moves in batches * 40:
         optimizer.zero_grad()
         prediction = transition(position[moves], player[moves], action[moves])
-        losses = transition.losses(prediction, Outcome(position[moves + 1]))["next_frame"]
+        real = network.hand_over(position[moves + 1], torch.ones_like(moves))
+        losses = transition.losses(prediction, Outcome(real))["next_frame"]
         (losses.mean() / position[0].numel()).backward()
         optimizer.step()
     network.head.bias.data.view(2, -1)[:, -1] = -1e4  # untrained, it gives an end even odds

@@ -88,7 +88,9 @@ def test_batch_of_named_episodes_has_the_inputs_of_single_ones(run, monkeypatch)
     def inputs(agent):
         seen, decide = [], agent.actor.decide
         monkeypatch.setattr(
-            agent.actor, "decide", lambda x, *more: seen.append(x) or decide(x, *more)
+            agent.actor,
+            "decide",
+            lambda x, *more, **named: seen.append(x) or decide(x, *more, **named),
         )
         return seen
 

@@ -137,7 +137,6 @@ gatekeeping:
   num_simulations: null
   max_opening_moves: 4
 evaluation:
-  play_leaves: 16
   interval: 10000
   games: 50
   num_simulations: 128
