@@ -10,14 +10,6 @@ SEARCH_SIZE = (
     *("search", "search.num_simulations", "search.max_depth", "search.max_num_considered_actions"),
     *("selfplay.num_simulations", "selfplay.max_depth", "selfplay.progressive_simulations"),
 )
-PLAY_TREE = (
-    *("search", "search.kind", "search.max_depth", "search.max_num_considered_actions"),
-    *("search.normalization", "search.value_min", "search.value_max", "search.min_value_range"),
-    *("search.pb_c_init", "search.pb_c_base", "search.first_play_urgency", "search.value_scale"),
-    *("search.maxvisit_init", "search.use_mixed_value", "search.num_sampled_actions"),
-    *("search.revisit_cost", "evaluation.noise", "evaluation.stop_early"),
-)
-"""The settings of an agent's search that `evaluation.play_leaves` would override."""
 
 
 class Coupling(NamedTuple):
@@ -42,9 +34,6 @@ COUPLINGS = {
         ),
         "no graph search in evaluation",
         needs_change=True,
-    ),
-    "play_tree": Coupling(
-        PLAY_TREE, "moves with a time get the search of training", needs_change=True
     ),
     "loops": Coupling(("search.revisit_cost",), "with 0, no graph search, since loops may pay"),
     "evaluation_simulations": Coupling(

@@ -18,7 +18,6 @@ from hydra.errors import HydraException
 from omegaconf import MISSING, DictConfig, OmegaConf, open_dict
 from omegaconf.errors import OmegaConfBaseException, ValidationError
 
-from muzero.config.couplings import PLAY_TREE
 from muzero.config.downloaded import check_literal, is_downloaded, restrict
 from muzero.config.legacy import listed
 from muzero.config.new_run import new_run_command
@@ -259,8 +258,6 @@ def load_config(
     if absent := [str(name) for name in merged if name not in saved and name not in _NOT_SAVED]:
         _warn_if_truncated(run, *absent)
     free = ("evaluation.env_kwargs", *(ENV_ARGUMENTS if plays or resizes else ()))
-    if any(override.partition("=")[0].lstrip("+") in PLAY_TREE for override in overrides):
-        merged.evaluation.play_leaves = 0  # unless an override also states that
     for override in overrides:
         _apply(merged, override, run, overrides, free)
     config = to_config(merged)

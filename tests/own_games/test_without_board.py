@@ -137,12 +137,10 @@ def test_only_short_runs_of_long_games_favor_their_ends():
     short = resolved("othello", *one_core)
     assert short.replay.prioritized
     assert short.selfplay.progressive_simulations == [2]
-    assert short.evaluation.play_leaves == 16
 
-    longer = resolved("othello", "runtime.minutes=9", "search.kind=puct")
+    longer = resolved("othello", "runtime.minutes=9")
     assert not longer.replay.prioritized
     assert not longer.selfplay.progressive_simulations
-    assert longer.evaluation.play_leaves == 0
 
 
 def test_a_single_players_vector_is_a_grid_if_moves_change_neighbors():

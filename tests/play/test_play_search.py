@@ -15,6 +15,7 @@ from muzero.runtime.assembly.components import Builder
 from muzero.storage.runs import run_folder
 
 OTHELLO = "builtin:othello"
+LEAVES = ["evaluation.play_leaves=16"]
 
 
 def after(name, *moves):
@@ -37,7 +38,7 @@ def small_trees(monkeypatch):
 
 @pytest.fixture(scope="module")
 def loaded():
-    return muzero.load_agent(OTHELLO, num_simulations=64, batch_size=1)
+    return muzero.load_agent(OTHELLO, num_simulations=64, batch_size=1, overrides=LEAVES)
 
 
 @pytest.fixture
@@ -71,7 +72,7 @@ def test_another_line_or_new_weights_start_a_new_tree(agent):
 
 
 def test_a_latent_model_keeps_no_tree_that_it_only_imagined():
-    agent = muzero.load_agent("builtin:connect_four", overrides=["evaluation.play_leaves=16"])
+    agent = muzero.load_agent("builtin:connect_four", overrides=LEAVES)
     move = simulations(agent, after("connect_four"))[0].action
     assert simulations(agent, after("connect_four", move))[1] == 64
 
@@ -95,18 +96,15 @@ def test_the_time_ends_a_search(agent, monkeypatch):
         agent.choose(after("othello"), seconds=0)
 
 
-def test_a_setting_of_the_search_keeps_its_effect():
-    folder = run_folder(OTHELLO)
+def test_a_time_gets_the_search_of_training_by_default():
     few = "search.max_num_considered_actions=2"
-    assert load_config(folder).evaluation.play_leaves == 16
-    assert load_config(folder, [few, "evaluation.play_leaves=4"]).evaluation.play_leaves == 4
     visits = simulations(muzero.load_agent(OTHELLO, overrides=[few]), after("othello"))[0].visits
     assert sorted(visits.values()) == [0, 0, 32, 32]
 
 
 def test_a_number_of_simulations_gets_the_search_of_training(agent):
     state = after("othello", 19)
-    former = muzero.load_agent(OTHELLO, num_simulations=64, overrides=["evaluation.play_leaves=0"])
+    former = muzero.load_agent(OTHELLO, num_simulations=64)
     assert agent.choose(state).visits == former.choose(state).visits
 
 
@@ -117,7 +115,7 @@ def test_an_unsupported_run_names_the_setting():
 
 def test_the_page_takes_seconds_or_simulations():
     folder = run_folder(OTHELLO)
-    config = load_config(folder)
+    config = load_config(folder, LEAVES)
     clock = itertools.count()
     analyst = Analyst(Builder.of(config), RunCheckpoints(folder), clock=lambda: next(clock))
     session = Session(analyst, config.env, step=analyst.checkpoints.steps()[-1], num_simulations=8)

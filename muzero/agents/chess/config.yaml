@@ -267,7 +267,6 @@ league:
   decay: 0.99
   min_games: 8
 evaluation:
-  play_leaves: 16
   interval: 1000000
   time_fraction: null
   elo: true

@@ -283,7 +283,6 @@ league:
   decay: 0.99
   min_games: 8
 evaluation:
-  play_leaves: 16
   interval: 1250
   time_fraction: 0.25
   elo: true

@@ -209,7 +209,6 @@ league:
   decay: 0.99
   min_games: 8
 evaluation:
-  play_leaves: 16
   interval: 0
   games: 50
   num_simulations: 64

@@ -10,9 +10,9 @@ from muzero.evaluation.play_search import PlaySearch
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, SearchModel
 
-EXPLORATION = 0.3
+EXPLORATION = 0.625
 """PUCT's c1, for values that are normalized to [0, 1]."""
-PRIOR_TEMPERATURE = 3.0
+PRIOR_TEMPERATURE = 1.4
 """Policies that were trained on a few Gumbel simulations are too sharp for a long search."""
 
 
@@ -26,7 +26,7 @@ def play_search(
     """
     if not config.evaluation.play_leaves:
         return None
-    if reason := why_no_play_search(config, spec, has_chance=num_chance_outcomes > 0):
+    if reason := _why_unsupported(config, spec, has_chance=num_chance_outcomes > 0):
         raise ValueError(
             f"evaluation.play_leaves={config.evaluation.play_leaves} is not supported, because "
             f"{reason}; set it to 0"
@@ -52,7 +52,7 @@ def play_search(
     return PlaySearch(model, settings, leaves, spec.num_actions)
 
 
-def why_no_play_search(config: Config, spec: EnvSpec, *, has_chance: bool) -> str | None:
+def _why_unsupported(config: Config, spec: EnvSpec, *, has_chance: bool) -> str | None:
     """Returns what rules out `evaluation.play_leaves`, if anything does."""
     reasons = {
         "the game does not have two players who take turns": spec.num_players != 2,

@@ -7,7 +7,6 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.registry import why_no_matches
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.registry import network_layout
-from muzero.runtime.assembly.play import why_no_play_search
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import Command, Settings, block
 from muzero.train.resolve.data_flow import fit_data_flow
@@ -38,7 +37,6 @@ ROUNDS_PER_BUDGET, FEWEST_GAMES = 500, 16
 LEGAL_WEIGHT_PER_ACTION = 1 / 8
 AUXILIARY_LEGAL_WEIGHT = 1 / 32
 """Per action, for runs that search with the rules."""
-PLAY_LEAVES = 16
 MATCHES: Settings = {
     "evaluation.opponents": ["random"],
     "evaluation.games": 40,
@@ -74,7 +72,7 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     if not follows_rule:
         return command
     command = _fit_ownership(command, spec)
-    command = _fit_play(_fit_matches(command, spec), spec, task)
+    command = _fit_matches(command, spec)
     if command.config.evaluation.opponents == ["random"] and not why_no_matches(config.env, spec):
         command = command.choose({"evaluation.elo": True}, "random play is soon always beaten")
     squares = task.found.num_cells if task.found else 1
@@ -89,18 +87,6 @@ def _fit_matches(command: Command, spec: EnvSpec) -> Command:
     if env.vectorization == "async":  # its games may be unable to share a process
         return command
     return command.choose(MATCHES, "the game has two players")
-
-
-def _fit_play(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
-    config = command.config
-    may_have_chance = (
-        task.has_chance or task.draws_random_numbers or config.network.num_chance_codes
-    )
-    if why_no_play_search(config, spec, has_chance=bool(may_have_chance)):
-        return command
-    return command.coupled("play_tree") or command.choose(
-        {"evaluation.play_leaves": PLAY_LEAVES}, "one position then fills the network's batch"
-    )
 
 
 def _opening_moves(config: Config, task: TaskDescription, follows_rule: bool) -> int:
