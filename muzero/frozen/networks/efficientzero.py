@@ -107,5 +107,6 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> ResNe
     options = resnet_options(config, spec) | supports
     if config.value_prefix_size == 0:
         return EfficientZeroLayers(spec, **options)
-    prefix = {"num_units": config.value_prefix_size, "interval": config.value_prefix_steps}
-    return EfficientZeroNetwork(spec, **prefix, **options)
+    return EfficientZeroNetwork(
+        spec, num_units=config.value_prefix_size, interval=config.value_prefix_steps, **options
+    )
