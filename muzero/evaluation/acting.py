@@ -147,7 +147,7 @@ class Actor:
                 earlier states.
             is_due: Ends the searches once it returns True.
             explains: Whether planned moves also get a tree, which is restricted to them.
-            single: Given for a lone position with a time, which gets any `play_search`.
+            single: Given for one position with a time limit. It then uses `play_search`, if set.
         """
         if not legal.any(axis=1).all():
             raise ValueError(

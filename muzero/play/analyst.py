@@ -207,7 +207,8 @@ class Analyst:
             allowed: Restricts the search to these legal actions at the root.
             seconds: Time limit of this search, if it is lower than `time_limit`.
             is_due: Ends the search like a time limit, once it returns True.
-            is_timed: Whether the time is meant to end it, which selects any search for play.
+            is_timed: Whether the move has a time. With `evaluation.play_leaves`, it then uses
+                the search for play.
 
         Raises:
             RequestError: `stale` if the search was cancelled, or `busy` if it timed out waiting for

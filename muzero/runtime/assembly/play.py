@@ -66,7 +66,7 @@ def _why_unsupported(config: Config, spec: EnvSpec, *, has_chance: bool) -> str 
 
 
 def _bounds_every_position(config: Config) -> bool:
-    """OpenSpiel bounds whole games, and a player who is behind on points can still earn more."""
+    """OpenSpiel bounds the return of a whole game; with points, the rest of one can exceed that."""
     if not isinstance(config.env, OpenSpielConfig):
         return True
     from muzero.envs.open_spiel.loading import load_game
