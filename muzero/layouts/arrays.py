@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from muzero.config.environments import GymConfig
+from muzero.envs.base import BoolArray, FloatArray
 from muzero.envs.symmetry import IndexArray
 
 MIN_SIDE = 3
@@ -18,6 +19,8 @@ MAX_FLAT_PLANES = 16
 """A flat frame that would have more planes than this is probably not a board of that size."""
 MAX_VALUES = 16
 """An integer with more possible values is a quantity instead of a code."""
+CLEARLY_LESS = 0.7
+"""A permutation is used only if it reduces a distance to this fraction."""
 
 
 class Array(NamedTuple):
@@ -111,3 +114,16 @@ def folded(vector: IndexArray) -> Iterator[IndexArray]:
             yield board.reshape(count, height, width)
             if count > 1:
                 yield board.reshape(height, width, count).transpose(2, 0, 1)
+
+
+def paired(distances: FloatArray, can_swap: BoolArray) -> IndexArray:
+    """Greedily swaps pairs of planes that are closer to each other than to themselves."""
+    own = distances.diagonal()
+    kept, swapped = own[:, None] + own, distances + distances.T
+    gains = np.where(can_swap & (swapped < CLEARLY_LESS * kept), kept - swapped, 0.0)
+    pairs = np.arange(len(own))
+    while gains.max() > 0.0:
+        pair = list(np.unravel_index(gains.argmax(), gains.shape))
+        pairs[pair] = pair[::-1]
+        gains[pair] = gains[:, pair] = 0.0
+    return pairs

@@ -12,7 +12,16 @@ import numpy.typing as npt
 from muzero.envs.base import BoolArray, FloatArray
 from muzero.envs.symmetry import IndexArray, dihedral
 from muzero.envs.task.games import Games
-from muzero.layouts.arrays import MAX_FLAT_PLANES, MAX_FLAT_SIDE, MIN_SIDE, Array, aligned, folded
+from muzero.layouts.arrays import (
+    CLEARLY_LESS,
+    MAX_FLAT_PLANES,
+    MAX_FLAT_SIDE,
+    MIN_SIDE,
+    Array,
+    aligned,
+    folded,
+    paired,
+)
 
 MAX_LEVELS = 16
 """A channel with at most this many values, such as -1, 0 and 1, gets one plane for each."""
@@ -20,8 +29,6 @@ MAX_STEP_PLANES = 24
 """Scores and reserves get a plane for each step of their values, up to this many in all."""
 LEVEL_STEPS = 2.0**16
 """The network compares values with levels in units of the inverse of this."""
-CLEARLY_LESS = 0.7
-"""A permutation is used only if it reduces a distance to this fraction."""
 
 
 class Planes(NamedTuple):
@@ -230,17 +237,4 @@ def _with_unseen_steps(planes: Planes, pairs: IndexArray) -> IndexArray:
         if is_closed and np.array_equal(levels[first], levels[second]):
             pairs[first] = second
             pairs[second] = first
-    return pairs
-
-
-def paired(distances: FloatArray, can_swap: BoolArray) -> IndexArray:
-    """Greedily swaps pairs of planes that are closer to each other than to themselves."""
-    own = distances.diagonal()
-    kept, swapped = own[:, None] + own, distances + distances.T
-    gains = np.where(can_swap & (swapped < CLEARLY_LESS * kept), kept - swapped, 0.0)
-    pairs = np.arange(len(own))
-    while gains.max() > 0.0:
-        pair = list(np.unravel_index(gains.argmax(), gains.shape))
-        pairs[pair] = pair[::-1]
-        gains[pair] = gains[:, pair] = 0.0
     return pairs

@@ -17,9 +17,8 @@ import numpy.typing as npt
 from muzero.envs.base import EnvSpec
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.conversion import TOLERANCE, Fault, Values
-from muzero.layouts.arrays import MIN_SIDE
+from muzero.layouts.arrays import CLEARLY_LESS, MIN_SIDE, paired
 from muzero.layouts.base import Layout, Match, Model
-from muzero.layouts.board.planes import CLEARLY_LESS, paired
 from muzero.layouts.registry import register_layout
 
 if TYPE_CHECKING:
