@@ -31,6 +31,8 @@ class Array(NamedTuple):
     codes: tuple[float, ...] | None
     """The values that its space allows, as a frame shows them; None if they are many."""
     is_one_hot: bool = False
+    unit: float | None = None
+    """The step in a frame between two integers of its space, if all entries have the same one."""
 
 
 def arrays_of(config: GymConfig) -> list[Array]:
@@ -50,7 +52,8 @@ def arrays_of(config: GymConfig) -> list[Array]:
             count = _num_codes(space) if converter.normalizer is None else None
             codes = count and tuple(np.linspace(low[own].min(), high[own].max(), count).tolist())
             is_one_hot = entries.size != prod(space.shape or ())
-            arrays.append(Array(entries, codes or None, is_one_hot))
+            unit = _unit(space, high[own] - low[own]) if converter.normalizer is None else None
+            arrays.append(Array(entries, codes or None, is_one_hot, unit))
             start += entries.size
     return arrays
 
@@ -79,6 +82,16 @@ def _num_codes(space: Any) -> int | None:
     is_uniform = (space.low == space.low.flat[0]).all() and (space.high == space.high.flat[0]).all()
     count = int(space.high.flat[0]) - int(space.low.flat[0]) + 1
     return count if is_uniform and count <= MAX_VALUES else None
+
+
+def _unit(space: Any, spans: FloatArray) -> float | None:
+    """Returns `Array.unit`, given the range that each entry of a space has in a frame."""
+    from gymnasium import spaces
+
+    if not isinstance(space, spaces.Box) or space.dtype.kind not in "iu":
+        return None
+    widths = np.unique(space.high.astype(np.float64) - space.low)
+    return float(spans[0] / widths[0]) if len(widths) == 1 and widths[0] > 0.0 else None
 
 
 def aligned(arrays: Sequence[Array], padding: int) -> IndexArray | None:

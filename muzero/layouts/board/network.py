@@ -23,7 +23,6 @@ from muzero.network.layers import LatentScaling, ResidualBlock, zero_init
 from muzero.network.mlp import Trunk
 from muzero.network.resnet import resnet_options
 from muzero.network.squares import to_image, to_squares
-from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
 from muzero.network.towers import Towers
 
@@ -143,7 +142,7 @@ class BoardNetwork(CategoricalNetwork):
 
     def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the positions and players of observations `[B, *O]`."""
-        frames = self._frames(observation)
+        frames = self.frames(observation)
         position, player = self.view(frames[0])
         if self._counts_passes:
             position = F.pad(position, (0, 3))  # nothing is known of earlier moves
@@ -154,15 +153,6 @@ class BoardNetwork(CategoricalNetwork):
         if self.has_chance:
             position = F.pad(position, (0, 1))
         return position.to(self.anywhere.weight.dtype), player
-
-    def _frames(self, observation: Tensor) -> tuple[Tensor, ...]:
-        """Returns the scaled numbers of each stacked frame."""
-        spec = self.spec
-        count = spec.num_stacked_frames
-        if not (isinstance(spec, StructuredSpec) and spec.layout.is_packed):
-            return self.scaled(observation, torch.float32).chunk(count, 1)
-        parts = spec.unpack(observation, torch.float32).values()
-        return torch.cat([x.flatten(1).unflatten(1, (count, -1)) for x in parts], 2).unbind(1)
 
     def read(self, position: Tensor, player: Tensor) -> Reading:
         """Evaluates positions."""

@@ -5,7 +5,7 @@ Shapes: `T` positions, `F` counts, `E` entries of a frame without the player to 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from math import prod
@@ -14,10 +14,13 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import numpy.typing as npt
 
-from muzero.envs.base import EnvSpec
+from muzero.config.environments import GymConfig
+from muzero.envs.base import BoolArray, EnvSpec, FloatArray
+from muzero.envs.interface import saved_layout
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.conversion import TOLERANCE, Fault, Values
-from muzero.layouts.arrays import CLEARLY_LESS, MIN_SIDE, paired
+from muzero.envs.task.games import value_scales
+from muzero.layouts.arrays import CLEARLY_LESS, Array, arrays_of, paired
 from muzero.layouts.base import Layout, Match, Model
 from muzero.layouts.registry import register_layout
 
@@ -32,7 +35,7 @@ if TYPE_CHECKING:
     from muzero.network.support import Support
     from muzero.train.resolve.command import Command
 
-MAX_ENTRIES = 256
+MAX_ENTRIES = 1_024
 """A move is predicted by dense layers, which have to learn the rules for each entry separately."""
 MAX_COUNT = 1_000
 MAX_CATEGORIES = 16
@@ -40,6 +43,9 @@ MAX_CATEGORIES = 16
 HIDDEN_SIZES = (128, 128)
 MOST_UNIQUE_CHANGES = 0.15
 """It estimates how many new moves the data do not cover (Good-Turing)."""
+OWN_RATE = 0.75
+OTHERS_RATE = 0.5
+"""An action has its own count if that many of its moves change it, and at most this many of all."""
 
 
 @register_layout
@@ -49,7 +55,7 @@ class Counts(Layout):
 
     name = "counts"
     num_players = 2
-    model = Model("CountNetwork", "mlp", "flat")
+    model = Model("CountNetwork", "mlp", "flat", reads_parts=True)
 
     factors: npt.NDArray[np.float64]
     """`[E]` the factor that turns each entry into an integer. Consecutive groups of `E / F` of
@@ -66,6 +72,10 @@ class Counts(Layout):
     """`[F]` the count that takes the place of each when the turn passes, if any does."""
     signs: IndexArray | None = None
     """`[F]` -1 where it is then negated, and otherwise 1."""
+    gates_inputs: bool = False
+    """Whether each action selects the counts that the transition reads, and has its own biases."""
+    shares_sides: bool = False
+    """Whether both players use the same weights, because each sees the counts from their side."""
 
     @property
     def is_one_hot(self) -> bool:
@@ -84,10 +94,9 @@ class Counts(Layout):
 
     @classmethod
     def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
-        """Returns a reason unless a frame is one vector, or an array too narrow for a board."""
-        is_narrow = config.env.kind == "gym" and min(spec.frame_shape[1:], default=0) < MIN_SIDE
-        is_vector = (len(spec.frame_shape) == 1 or is_narrow) and not spec.layout
-        return None if is_vector else "its observation is not one vector"
+        """Returns a reason for OpenSpiel's planes. A Gymnasium game's arrays may hold anything."""
+        is_readable = len(spec.frame_shape) == 1 or config.env.kind == "gym"
+        return None if is_readable else "its observation is not one vector"
 
     @classmethod
     def detect(cls, sample: Sample) -> Match | str:
@@ -95,8 +104,9 @@ class Counts(Layout):
         games = sample.games
         # In an array, the player to move fills a whole plane.
         frames = games.frames[:, : games.frames.shape[1] + 1 - prod(sample.spec.frame_shape[1:])]
-        if (frames[:, -1] == games.players).all() and (counts := find_counts(frames)):
-            counts = _with_handover(replace(counts, soft_ends=True), games)
+        arrays = arrays_of(sample.config.env) if isinstance(sample.config.env, GymConfig) else []
+        if (frames[:, -1] == games.players).all() and (counts := find_counts(frames, arrays)):
+            counts = _with_handover(replace(counts, soft_ends=True, gates_inputs=True), games)
             return Match(counts, {"unique_changes": _unique_changes(counts, games)})
         return f"its observation is not at most {MAX_ENTRIES} counts"
 
@@ -144,6 +154,15 @@ class Counts(Layout):
         command = command.choose(block("counts_chance"), "they suit counts and chance")
         return fit_returns(command, task)
 
+    def inherited(self, source: Config, config: Config) -> Counts | None:
+        """Keeps the units, the features and the layers that the source was trained with."""
+        theirs = saved_layout(source.env)
+        if not isinstance(theirs, Counts):
+            return None
+        if source.env.name == config.env.name and theirs.factors.shape == self.factors.shape:
+            return replace(theirs, has_chance=self.has_chance, soft_ends=self.soft_ends)
+        return replace(self, gates_inputs=theirs.gates_inputs, shares_sides=theirs.shares_sides)
+
     @classmethod
     def has_network(cls, network: NetworkConfig) -> bool:
         """Returns whether an MLP predicts changes."""
@@ -173,18 +192,26 @@ class Counts(Layout):
     def fault_finder(self, spec: EnvSpec, *, has_learned_model: bool) -> FaultFinder | None:
         """Checks for fractions, and for groups that are not one-hot."""
         if has_learned_model or self.is_one_hot:
-            return partial(_invalid_counts, self, spec.observation_scale)
+            return partial(_invalid_counts, self, value_scales(spec))
         return None
 
 
-def find_counts(frames: npt.NDArray[np.float32]) -> Counts | None:
-    """Describes frames `[T, E + 1]`, if each entry has one unit, or if they are one-hot numbers."""
+def find_counts(frames: npt.NDArray[np.float32], arrays: Sequence[Array] = ()) -> Counts | None:
+    """Describes frames `[T, E + 1]`, if each entry has one unit, or if they are one-hot numbers.
+
+    Args:
+        arrays: The parts of a Gymnasium observation. Their spaces also give the units of entries
+            that random games hardly change.
+    """
     entries = frames[:, :-1].astype(np.float64)
     if one_hot := _one_hot_counts(entries):
         return one_hot
     if entries.shape[1] > MAX_ENTRIES:
         return None
     factors = np.array([_factor(values) for values in entries.T])
+    for array in arrays:
+        if array.unit and np.abs(entries[:, array.entries]).max() <= MAX_COUNT * array.unit:
+            factors[array.entries] = 1.0 / array.unit
     counts = np.rint(entries * factors)
     if np.abs(counts).max() > MAX_COUNT or np.abs(counts - entries * factors).max() > TOLERANCE:
         return None
@@ -200,16 +227,32 @@ def _read(counts: Counts, games: Games) -> npt.NDArray[np.float64]:
 
 
 def _unique_changes(counts: Counts, games: Games) -> float:
-    """Returns the fraction of moves whose action and changed counts occur only once."""
+    """Returns the fraction of moves whose action and changed counts occur only once.
+
+    Actions with a count of their own, such as the pile that they take from, are left out. The
+    model soon predicts that part of their effect, which is enough to compare them.
+    """
     values = _read(counts, games)
     moves = games.continued
     after = values[moves + 1]
     if counts.partners is not None and counts.signs is not None:
         passes = games.players[moves] != games.players[moves + 1]
         after = np.where(passes[:, None], after[:, counts.partners] * counts.signs, after)
-    changes = np.column_stack([games.actions[moves], after != values[moves]])
+    actions = games.actions[moves]
+    changed = after != values[moves]
+    changes = np.column_stack([actions, changed])[~_has_own_count(actions, changed)]
     occurrences = np.unique(changes, axis=0, return_counts=True)[1]
     return float((occurrences == 1).sum() / max(len(moves), 1))
+
+
+def _has_own_count(actions: IndexArray, changed: BoolArray) -> BoolArray:
+    """Returns `[T]` whether each move's action nearly always changes one of the counts `[T, F]`."""
+    is_specific = changed.sum(0) <= OTHERS_RATE * len(actions)
+    has_count = np.zeros(len(actions), np.bool_)
+    for action in np.unique(actions):
+        is_played = actions == action
+        has_count[is_played] = (changed[is_played].mean(0)[is_specific] >= OWN_RATE).any()
+    return has_count
 
 
 def _with_handover(counts: Counts, games: Games) -> Counts:
@@ -231,7 +274,7 @@ def _with_handover(counts: Counts, games: Games) -> Counts:
     signs = signs[identity, partners]
     if (partners == identity).all() and (signs == 1).all():
         return counts
-    return replace(counts, partners=partners, signs=signs)
+    return replace(counts, partners=partners, signs=signs, shares_sides=True)
 
 
 def _one_hot_counts(entries: npt.NDArray[np.float64]) -> Counts | None:
@@ -255,8 +298,8 @@ def _factor(values: npt.NDArray[np.float64]) -> float:
     return float(np.rint(largest / step) / largest)  # more precise than the inverse itself
 
 
-def _invalid_counts(counts: Counts, scale: float, values: Values) -> Iterator[Fault]:
-    numbers = values[:, : len(counts.factors)] * scale
+def _invalid_counts(counts: Counts, scales: FloatArray, values: Values) -> Iterator[Fault]:
+    numbers = (values * scales)[:, : len(counts.factors)]
     if counts.is_one_hot:
         groups = numbers.reshape(len(numbers), len(counts.lowest), -1)
         error = np.abs(groups.max(2) - 1.0) + np.abs(np.abs(groups).sum(2) - 1.0)

@@ -31,6 +31,8 @@ MAX_LEVELS = 16
 """The lowest values of a count get a feature each, since rules depend on exact numbers."""
 FACTOR_STEPS = 2.0**24
 """Scale of the fixed-point numbers that hold `Counts.factors`."""
+INITIAL_GATE = 0.3
+"""Below 1, so that the few counts which matter to an action soon stand out from the others."""
 
 
 class CountFeatures(nn.Module):
@@ -60,24 +62,43 @@ class CountFeatures(nn.Module):
 
 
 class CountTransition(nn.Module):
-    """Predicts whether each count is 0 after a move, and otherwise by how much it has changed."""
+    """Predicts whether each count is 0 after a move, and otherwise by how much it has changed.
+
+    With `Counts.gates_inputs`, "buy card 3" learns to read the price of that card, and to empty its
+    slot, without using any of the hidden units that all actions share.
+    """
 
     def __init__(self, counts: Counts, num_actions: int) -> None:
         super().__init__()
         self.features = CountFeatures(counts)
         self.read = nn.Linear(self.features.size, HIDDEN_SIZE)
-        self.action = nn.Embedding(2 * num_actions, 2 * HIDDEN_SIZE)
+        self._num_sides = 1 if counts.shares_sides else 2
+        num_moves = self._num_sides * num_actions
+        self.action = nn.Embedding(num_moves, 2 * HIDDEN_SIZE)
         nn.init.normal_(self.action.weight, std=0.5)
         self.hidden = nn.Linear(HIDDEN_SIZE, HIDDEN_SIZE)
         self.change = zero_init(nn.Linear(HIDDEN_SIZE, 2 * len(counts.lowest) + 1))
+        self.gate = None
+        self.bias = None
+        if counts.gates_inputs:
+            self.gate = nn.Parameter(torch.full((num_moves, self.features.size), INITIAL_GATE))
+            self.bias = nn.Parameter(torch.zeros(num_moves, self.change.out_features))
 
     def forward(self, position: Tensor, player: Tensor | None, action: Tensor) -> Change:
         """Predicts `[B, F, 2]`: the logit that a count is 0, and its value otherwise."""
         assert player is not None
-        scale, shift = self.action(2 * action + player).chunk(2, 1)
-        x = torch.addcmul(shift, self.read(self.features(position, player)), 1.0 + scale).relu()
-        counts, size = position[..., 0], position.shape[1]
-        empties, change, turn = self.change(x + self.hidden(x).relu()).split((size, size, 1), 1)
+        move = self._num_sides * action + (self._num_sides - 1) * player
+        features = self.features(position, player)
+        if self.gate is not None:
+            features = features * self.gate.index_select(0, move)
+        scale, shift = self.action(move).chunk(2, 1)
+        x = torch.addcmul(shift, self.read(features), 1.0 + scale).relu()
+        outputs = self.change(x + self.hidden(x).relu())
+        if self.bias is not None:
+            outputs = outputs + self.bias.index_select(0, move)
+
+        counts = position[..., 0]
+        empties, change, turn = outputs.split(counts.shape[1], 1)
         empties = GAIN * empties + COPY_LOGIT * (0.5 - counts.abs()).sign()
         return Change(torch.stack((empties, counts + change), 2), turn[:, 0])
 
@@ -95,7 +116,7 @@ class CountTransition(nn.Module):
 
 
 class CountNetwork(CategoricalNetwork):
-    """An MLP with an output layer for each player, who may see the counts from either side."""
+    """An MLP on the counts. If both players see them from one side, each has an output layer."""
 
     factors: Tensor
     partners: Tensor
@@ -139,11 +160,13 @@ class CountNetwork(CategoricalNetwork):
         self.features = CountFeatures(counts)
         self.transition = CountTransition(counts, spec.num_actions)
         self.trunk = Trunk(self.features.size, hidden_sizes, norm)
-        self.head = zero_init(nn.Linear(hidden_sizes[-1], 2 * sum(self._parts)))
+        self._shares_sides = counts.shares_sides
+        num_outputs = sum(self._parts) * (1 if counts.shares_sides else 2)
+        self.head = zero_init(nn.Linear(hidden_sizes[-1], num_outputs))
 
     def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the positions and players of observations, which end with the player."""
-        frame = self.scaled(observation, torch.float32).flatten(1)
+        frame = self.frames(observation)[-1].flatten(1)
         counts = frame[:, : len(self.factors)] * (self.factors.float() / FACTOR_STEPS)
         counts = F.pad(
             counts.unflatten(1, (self._num_counts, -1)).sum(2), (0, int(self.has_chance))
@@ -152,8 +175,9 @@ class CountNetwork(CategoricalNetwork):
 
     def read(self, position: Tensor, player: Tensor) -> Reading:
         """Evaluates positions."""
-        first, second = self.head(self.trunk(self.features(position, player))).chunk(2, 1)
-        outputs = torch.where(player[:, None] == 0, first, second)
+        outputs = self.head(self.trunk(self.features(position, player)))
+        if not self._shares_sides:
+            outputs = torch.where(player[:, None] == 0, *outputs.chunk(2, 1))
         policy, legal, value, reward, end = outputs.split(self._parts, 1)
         return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0])
 

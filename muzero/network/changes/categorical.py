@@ -17,6 +17,7 @@ from muzero.network.base import (
     Unrolled,
 )
 from muzero.network.changes.base import ChangesNetwork, Node, Step
+from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
 from muzero.network.transition import Outcome, Transition
 
@@ -97,6 +98,15 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
     @abstractmethod
     def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
         """Returns the positions after moves from `position`, given the `state` of their outcome."""
+
+    def frames(self, observation: Tensor) -> tuple[Tensor, ...]:
+        """Returns the scaled numbers of each stacked frame."""
+        spec = self.spec
+        count = spec.num_stacked_frames
+        if not (isinstance(spec, StructuredSpec) and spec.layout.is_packed):
+            return self.scaled(observation, torch.float32).chunk(count, 1)
+        parts = spec.unpack(observation, torch.float32).values()
+        return torch.cat([x.flatten(1).unflatten(1, (count, -1)) for x in parts], 2).unbind(1)
 
     def after(self, position: Tensor, outcome: Outcome, player: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the positions and players after an outcome of the transition."""
