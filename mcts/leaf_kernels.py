@@ -31,6 +31,7 @@ from mcts.layout import (
     STRIDE,
     VALUE,
     VISITS,
+    VISITS_OFFSET,
     WIDTH,
     action_of,
     blocks_of,
@@ -48,8 +49,8 @@ from mcts.records import Constants, Recent, Row, Rule, Trees
 from mcts.reductions import first_lane
 from mcts.vectors import load
 
-Extras = tuple[IntArray, FloatArray, IntArray, float]
-"""`[B, N + 1]` the waiting leaves below each node, followed by the fields of `Proofs`."""
+Extras = tuple[IntArray, FloatArray, IntArray, float, float]
+"""`[B, N + 1]` the waiting leaves below each node, the fields of `Proofs`, and the sharpness."""
 BLOCKED = -1
 """In place of a key: every move that is worth trying waits for the model."""
 FIRST_LEAVES, VISITS_PER_LEAF = 3, 3
@@ -89,9 +90,40 @@ def _choose(row: Row, rule: Rule, proofs: Proofs, waiting: IntArray, node: int) 
     return make_key(free, 0, ints) if is_better and free != NOTHING_LEFT else best
 
 
+@inlined
+def _reweigh(row: Row, node: int, sharpness: float) -> None:
+    """Recompute a node's mean, with a weight of `visits * exp(sharpness * q)` for each move."""
+    base, floats, ints, layout = row
+    record = record_of(base, node)
+    blocks = blocks_of(base, node, layout)
+    highest = -math.inf
+    for slot in range(ints[record + NUM_CHILDREN]):
+        edge = blocks + edge_of(slot)
+        if floats[edge + VISITS_OFFSET] > 0:
+            highest = max(highest, floats[edge])
+
+    # The network's own value counts as one visit of the best move.
+    total = float(floats[record + RAW_VALUE])
+    weights = 1.0
+    for slot in range(ints[record + NUM_CHILDREN]):
+        edge = blocks + edge_of(slot)
+        if floats[edge + VISITS_OFFSET] > 0:
+            weight = floats[edge + VISITS_OFFSET] * math.exp(sharpness * (floats[edge] - highest))
+            total += weight * floats[edge]
+            weights += weight
+    floats[record + VALUE] = total / weights
+
+
 @kernel
 def _back_up(
-    row: Row, rule: Rule, proofs: Proofs, node: int, reward: float, discount: float, value: float
+    row: Row,
+    rule: Rule,
+    proofs: Proofs,
+    sharpness: float,
+    node: int,
+    reward: float,
+    discount: float,
+    value: float,
 ) -> None:
     """Back up a value from a node, with the edges and the proofs on its path."""
     base, _, ints, layout = row
@@ -107,6 +139,8 @@ def _back_up(
     for level in range(length - 1, -1, -1):
         above = ints[path + level]
         write_edge(row, blocks_of(base, above, layout), recent_edge(row, node))
+        if sharpness > 0.0:
+            _reweigh(row, above, sharpness)
         if not (math.isnan(proofs.outcome[node]) and math.isnan(proofs.outcome[above])):
             settle(row, proofs, above)
         node = above
@@ -172,7 +206,7 @@ def select_leaves(
                 record = record_of(row.base, node)
                 predicted = floats[record + RAW_VALUE]
                 known = floats[record + REWARD], floats[record + DISCOUNT], floats[record + VALUE]
-                _back_up(row, rule, proofs, node, *known)
+                _back_up(row, rule, proofs, extras[4], node, *known)
                 floats[record + RAW_VALUE] = predicted
                 continue
             leaf = next_slot(row.base, ints)
@@ -225,7 +259,7 @@ def update_leaves(
             proofs.outcome[node] = 0.0
             proofs.length[node] = 0
         _count_waiting(row, extras[0][index], node, -1)
-        _back_up(row, rule, proofs, node, reward[entry], discount[entry], value[entry])
+        _back_up(row, rule, proofs, extras[4], node, reward[entry], discount[entry], value[entry])
     return NO_FAULT
 
 

@@ -36,11 +36,19 @@ class LeafSettings:
     """A return that no move can exceed. One move with it proves a node."""
     prior_temperature: float = 1.0
     """Divides the logits. Above 1, the search also tries moves that a sharp policy rules out."""
+    backup_sharpness: float = 0.0
+    """A move weighs `visits * exp(backup_sharpness * q)` in its parent's value and in the policy.
+    Above 0, the poor moves that fill a batch hardly lower the value of a good position.
+    """
 
     def __post_init__(self) -> None:
         for name in ("num_leaves", "winning_return", "prior_temperature"):
             if not getattr(self, name) > 0:
                 raise ValueError(f"{name}={getattr(self, name)!r}: must be above 0")
+        if not 0.0 <= self.backup_sharpness < math.inf:
+            raise ValueError(
+                f"backup_sharpness={self.backup_sharpness!r}: must be finite and at least 0"
+            )
 
 
 class LeafSearch(Search):
@@ -78,7 +86,8 @@ class LeafSearch(Search):
         self._outcome = np.full(shape, np.nan, self._dtype)
         self._length = np.zeros(shape, np.int32)
         waiting = np.zeros(shape, np.int32)
-        extras = waiting, self._outcome, self._length, float(leaves.winning_return)
+        proofs = self._outcome, self._length, float(leaves.winning_return)
+        extras = waiting, *proofs, float(leaves.backup_sharpness)
         self._arguments: tuple[Any, Any, Any] = *self._rule.shared, extras
         self._edges = np.zeros((4, batch_size * leaves.num_leaves), np.int32)
         self._num_edges = 0
@@ -136,6 +145,11 @@ class LeafSearch(Search):
         self._check_updated()
         output = super().result()
         leaf_kernels.restrict_to_proofs(*self._arguments[1:], output.policy)
+        if self.leaves.backup_sharpness:
+            qvalues = np.where(output.policy > 0.0, output.qvalues, -np.inf)
+            regret = qvalues.max(1, keepdims=True) - qvalues
+            weights = output.policy * np.exp(-self.leaves.backup_sharpness * regret)
+            output = replace(output, policy=weights / weights.sum(1, keepdims=True))
         is_best = output.policy == output.policy.max(1, keepdims=True)
         best = np.where(is_best, output.qvalues, -np.inf).argmax(1).astype(np.int32)
         return replace(

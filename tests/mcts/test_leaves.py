@@ -89,6 +89,25 @@ def test_batches_are_full_and_each_leaf_is_backed_up_once():
     np.testing.assert_allclose(tree.values, returns / tree.visits, atol=1e-4)
 
 
+def test_a_sharp_backup_weighs_moves_by_visits_and_value():
+    search = leaf_search(300, num_leaves=8, backup_sharpness=6.0)
+    _, output = searched(search)
+    tree = search.tree
+    qvalues = np.where(tree.child_visits > 0, tree.child_q, -100.0)
+    weights = tree.child_visits * np.exp(6.0 * (qvalues - qvalues.max(2, keepdims=True)))
+    expected = (tree.raw_values + (weights * qvalues).sum(2)) / (1.0 + weights.sum(2))
+    np.testing.assert_allclose(tree.values, expected, atol=1e-4)
+    policy = weights[:, 0] / weights[:, 0].sum(1, keepdims=True)
+    np.testing.assert_allclose(output.policy, policy, atol=1e-4)
+    np.testing.assert_array_equal(output.best_action, policy.argmax(1))
+
+
+@pytest.mark.parametrize("sharpness", [-1.0, np.inf, np.nan])
+def test_an_invalid_sharpness_is_rejected(sharpness):
+    with pytest.raises(ValueError, match="must be finite and at least 0"):
+        LeafSettings(backup_sharpness=sharpness)
+
+
 def test_a_temperature_divides_the_logits():
     search = leaf_search(prior_temperature=2.0)
     model, _ = searched(search)

@@ -14,6 +14,8 @@ EXPLORATION = 0.625
 """PUCT's c1, for values that are normalized to [0, 1]."""
 PRIOR_TEMPERATURE = 1.4
 """Policies that were trained on a few Gumbel simulations are too sharp for a long search."""
+BACKUP_SHARPNESS = 6.0
+"""For values from -1 to 1. A move that is 0.12 worse than the best counts half."""
 
 
 def play_search(
@@ -48,6 +50,7 @@ def play_search(
         proves=isinstance(model, NetworkRulesModel),
         winning_return=furthest if is_bounded and _bounds_every_position(config) else math.inf,
         prior_temperature=PRIOR_TEMPERATURE,
+        backup_sharpness=BACKUP_SHARPNESS / reach,
     )
     return PlaySearch(model, settings, leaves, spec.num_actions)
 
