@@ -232,10 +232,12 @@ class _Replay:
             return None
 
         legal, turned = (np.array(each).T for each in zip(*masks, strict=True))
+        legal_keys = [each.tobytes() for each in np.packbits(legal, 1)]
+        turned_keys = [each.tobytes() for each in np.packbits(turned, 1)]
         was_legal = np.asarray(self._evidence.games.legal.any(0))
 
         def with_same_masks(action: int) -> list[int]:
-            return [x for x in self._candidates(action) if (legal[action] == turned[x]).all()]
+            return [x for x in self._candidates(action) if legal_keys[action] == turned_keys[x]]
 
         # What an option becomes on one square also holds where it was never legal.
         for action in np.flatnonzero(legal.any(1)).tolist():
