@@ -32,6 +32,8 @@ class ActionLayout(NamedTuple):
     """`[A]` for an action that is played wherever a piece stands, its plane in the mover's view;
     -1 for the others. None if no action is.
     """
+    conditions: IndexArray | None = None
+    """`[M]` the planes that select among the squares of an action, as in `Board`."""
 
 
 class Moves(NamedTuple):

@@ -354,6 +354,7 @@ def _board(
         squares=squares,
         options=options,
         pieces=layout.pieces,
+        conditions=layout.conditions,
     )
 
 

@@ -51,8 +51,14 @@ def _morris(game: Any) -> ActionLayout:
 def _ultimate_tic_tac_toe() -> tuple[list[IndexArray], ActionLayout]:
     """The tensor has three planes of nine local boards, the player, and the board to play on."""
     local = np.arange(81).reshape(3, 3, 3, 3).transpose(0, 2, 1, 3).reshape(9, 9)
-    channels = np.stack([local, 81 + local, 162 + local, 244 + local // 9])
-    squares = np.argsort(local.ravel()).reshape(9, 9).T
+    must_choose = np.full_like(local, 253)
+    channels = np.stack([local, 81 + local, 162 + local, 244 + local // 9, must_choose])
+    cells = np.argsort(local.ravel()).reshape(9, 9).T
+    # Action k marks cell k of the current board, or else chooses board k, here at its center.
+    squares = np.column_stack([cells, cells[4]])
     return [channels], ActionLayout(
-        np.stack([squares] * 2), np.zeros(9, np.int64), "a cell of any board"
+        np.stack([squares] * 2),
+        np.zeros(9, np.int64),
+        "a cell of the current board, or a board",
+        conditions=np.array([3] * 9 + [4]),
     )

@@ -83,6 +83,8 @@ class Board(Layout):
     """`[P]` the step of each plane that shows one counter or flag on all squares; 0 for others."""
     pieces: IndexArray | None = None
     """`[A]` for an action that is played wherever a piece stands, its plane; -1 for the others."""
+    conditions: IndexArray | None = None
+    """`[M]` planes. An action is then played on the one of its squares that its plane marks."""
     pools_numbers: bool = False
     """Whether the network treats a score or a reserve as one number, although it fills a plane."""
 

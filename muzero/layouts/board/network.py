@@ -14,9 +14,10 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
+from muzero.layouts.board.actions import ActionSlots
 from muzero.layouts.board.pooled_transition import PooledTransition
 from muzero.layouts.board.transition import ChangeTransition
-from muzero.layouts.board.view import ActionSlots, BoardView
+from muzero.layouts.board.view import BoardView
 from muzero.network.base import NetworkSpec
 from muzero.network.changes.categorical import RULE_GAIN, CategoricalNetwork, Reading
 from muzero.network.layers import LatentScaling, ResidualBlock, zero_init
@@ -160,18 +161,18 @@ class BoardNetwork(CategoricalNetwork):
         # The plane of ones tells empty squares from the padding.
         planes = torch.cat((position, side, torch.ones_like(side)), 2) * self.gains
         features, dense = self.tower(to_image(planes, self._board))
-        largest, by_square = features.amax(1), self.legal_square(features)
-        if self.legal_anywhere is not None:
-            by_square = by_square + self.legal_anywhere(largest)[:, None]
+        largest = features.amax(1)
         if self.pooled is None:
             overall = SQUARE_GAIN / 4 * self.anywhere(largest)
         else:
             pooled = torch.cat((largest, MEAN_GAIN * features.mean(1)), 1)
             overall, dense = POOLED_GAIN * self.anywhere(self.pooled(pooled)), DENSE_GAIN * dense
         policy, legal, scalars = dense.split(self._parts, 1)
-        slots = self.slots.locate(position, player)
-        policy = policy.add(self.slots(self.policy_square(features), slots), alpha=SQUARE_GAIN)
-        legal = legal.add(self.slots(by_square, slots), alpha=SQUARE_GAIN)
+
+        places = features, position, self.slots.locate(position, player)
+        allowed = None if self.legal_anywhere is None else self.legal_anywhere(largest)
+        policy = policy.add(self.slots(self.policy_square, *places), alpha=SQUARE_GAIN)
+        legal = legal.add(self.slots(self.legal_square, *places, allowed), alpha=SQUARE_GAIN)
         value, reward, end = (scalars + overall).split(self._scalars, 1)
         return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0], features)
 

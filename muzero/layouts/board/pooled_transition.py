@@ -12,13 +12,13 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.layouts.board.actions import gather_squares
 from muzero.layouts.board.regions import RegionPooling
 from muzero.layouts.board.transition import (
     HIDDEN_SIZE,
     MESSAGE_SIZE,
     SQUARE_SIZE,
     WindowTransition,
-    gather_squares,
 )
 from muzero.network.changes.categorical import Change
 from muzero.network.layers import zero_init

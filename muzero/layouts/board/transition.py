@@ -13,7 +13,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.layouts.board.view import ActionSquares
+from muzero.layouts.board.actions import ActionSquares, gather_squares
 from muzero.network.changes.categorical import Change
 from muzero.network.layers import zero_init
 from muzero.network.transition import Outcome
@@ -171,11 +171,6 @@ class ChangeTransition(WindowTransition):
     def losses(self, prediction: Change, real: Outcome) -> dict[str, Tensor]:
         """Returns the loss of the next position, summed over the board."""
         return {"next_frame": self.errors(prediction, real).flatten(1).sum(1)}
-
-
-def gather_squares(x: Tensor, index: Tensor) -> Tensor:
-    """Takes the entries `index` `[B, m]` from `x` `[B, n, channels]`."""
-    return x.gather(1, index[..., None].expand(-1, -1, x.shape[2]))
 
 
 def _windows(height: int, width: int) -> tuple[np.ndarray, np.ndarray]:

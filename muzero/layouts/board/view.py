@@ -1,7 +1,7 @@
-"""Layers without weights that apply a `Board`: the mover's view, and the action layout.
+"""A layer without weights that shows the planes of a `Board` in the mover's view.
 
-Shapes: `B` batch size, `P` planes, `N` squares, `A` actions, `M` squares of one action, `K` options
-of a square, `*O` observation shape. A position is `[B, N, P]`, and `player` is `[B]` (int64).
+Shapes: `B` batch size, `P` planes, `N` squares, `*O` observation shape. A position is `[B, N, P]`,
+and `player` is `[B]` (int64).
 """
 
 from __future__ import annotations
@@ -68,61 +68,3 @@ class BoardView(nn.Module):
         changed = (differs & ~differs.all(1, keepdim=True)).any(2)
         stays = (passes == 0)[:, None].expand_as(changed)
         return torch.cat((position, torch.stack((changed, stays), 2).to(position.dtype)), 2)
-
-
-class ActionSquares(nn.Module):
-    """Finds the squares on which actions are played. `N` stands for none."""
-
-    squares: Tensor
-    pieces: Tensor
-
-    def __init__(self, board: Board) -> None:
-        super().__init__()
-        self._follows_pieces = board.pieces is not None
-        pieces = np.zeros(0, np.int64) if board.pieces is None else board.pieces
-        self.register_buffer("squares", torch.tensor(board.squares), persistent=False)
-        self.register_buffer("pieces", torch.tensor(pieces), persistent=False)
-
-    def forward(self, position: Tensor, player: Tensor, action: Tensor | None = None) -> Tensor:
-        """Returns `[B, M]` for the actions `[B]`, or `[B, A, M]` for all."""
-        squares = self.squares[player] if action is None else self.squares[player, action]
-        if not self._follows_pieces:
-            return squares
-        is_present, square = position.max(1)
-        of_planes = torch.where(is_present > 0.0, square, position.shape[1])
-        if action is None:
-            own = of_planes.index_select(1, self.pieces.clamp(min=0))
-            return torch.where(self.pieces[:, None] >= 0, own[..., None], squares)
-        piece = self.pieces[action][:, None]
-        return torch.where(piece >= 0, of_planes.gather(1, piece.clamp(min=0)), squares)
-
-
-class ActionSlots(nn.Module):
-    """Gives each action the output for its option at its square, the largest if it has several."""
-
-    slots: Tensor
-    options: Tensor
-
-    def __init__(self, board: Board) -> None:
-        super().__init__()
-        self._count = board.num_square_options
-        self._none = board.height * board.width * self._count
-        slots = np.minimum(board.squares * self._count + board.options[..., None], self._none)
-        self._shape = slots.shape[1:]
-        self.squares = None if board.pieces is None else ActionSquares(board)
-        self.register_buffer("slots", torch.tensor(slots).flatten(1), persistent=False)
-        self.register_buffer("options", torch.tensor(board.options), persistent=False)
-
-    def locate(self, position: Tensor, player: Tensor) -> Tensor:
-        """Returns the index `[B, A M]` of each action's output."""
-        if self.squares is None:
-            return self.slots[player]
-        slots: Tensor = (
-            self.squares(position, player) * self._count + self.options[player][..., None]
-        )
-        return slots.clamp(max=self._none).flatten(1)
-
-    def forward(self, outputs: Tensor, slots: Tensor) -> Tensor:
-        """Maps `[B, N, K]` to `[B, A]`, which is 0 for actions without a square."""
-        taken = F.pad(outputs.flatten(1), (0, 1)).gather(1, slots)
-        return taken if self._shape[1] == 1 else taken.unflatten(1, self._shape).amax(2)
