@@ -218,6 +218,8 @@ class ResNetConfig(NetworkConfig):
     """For the board network: let the whole board decide whether a kind of move is legal, as when a
     capture elsewhere is compulsory.
     """
+    plane_sums: bool = False
+    """For the board network: add a learned count of material to the value."""
     pooled_transition: bool = False
     """For the board network: predict a move's changes from whole groups of pieces, and with exact
     counters. Captures in Go and the moves of chess need it.

@@ -54,6 +54,7 @@ ELSEWHERE = {
     "ResNetConfig.size",
     "ResNetConfig.pooled_transition",  # tests/network/test_pooled_transition.py
     "ResNetConfig.pooled_legality",  # by the board network: tests/train/test_long_games.py
+    "ResNetConfig.plane_sums",  # tests/layouts/test_board_actions.py
     "LearnerConfig.legal_loss_weight",
     "LearnerConfig.decay_transition",
     "ResNetConfig.global_pooling",  # by the board network: tests/train/test_boards.py

@@ -4,3 +4,4 @@ network:
   num_blocks: 4
   global_pooling: true
   pooled_legality: true
+  plane_sums: true

@@ -16,7 +16,7 @@ _READ_WITH = {
     ("network.num_chance_codes",): ("codes",),
     ("learner.chance_loss_weight",): ("codes", "mlp frames"),
     ("network.global_pooling",): ("mlp", "changes"),
-    ("network.pooled_legality", "network.pooled_transition"): ("changes",),
+    ("network.pooled_legality", "network.pooled_transition", "network.plane_sums"): ("changes",),
     ("learner.legal_loss_weight", "learner.decay_transition"): ("changes",),
 }
 """The transitions, backbones or pairs of them that use each setting."""

@@ -29,7 +29,7 @@ FIRST_SEARCHES: Settings = {
 }
 MANY_PLANES = 12
 """The plain transition passes too few features to tell this many kinds of pieces apart."""
-_POOLING = ("global_pooling", "pooled_legality")
+_POOLING = ("global_pooling", "pooled_legality", "plane_sums")
 _WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", *_POOLING)
 
 

@@ -42,6 +42,8 @@ MEAN_GAIN = 4.0
 NUMBER_GAIN = 0.25
 """Factor of scores and reserves. They fill whole planes, and would drown out the pieces."""
 BRANCH_SCALE, THRESHOLD = 0.2, 0.5
+MAX_LEAD = 8.0
+"""A larger lead in one kind of piece counts as this one, so that it cannot saturate the value."""
 
 
 class Tower(nn.Module):
@@ -68,6 +70,30 @@ class Tower(nn.Module):
                 nn.init.constant_(module.second.norm.weight, BRANCH_SCALE)
 
 
+class PlaneSums(nn.Module):
+    """Shifts the value by the mover's lead in each plane: a material count with learned weights."""
+
+    opposite: Tensor
+    units: Tensor
+    slopes: Tensor
+
+    def __init__(self, board: Board, num_atoms: int) -> None:
+        super().__init__()
+        opposite = board.handover[:: board.num_cells] // board.num_cells
+        units = torch.ones(board.num_planes)
+        units[board.is_number] = 1.0 / board.num_cells
+        self.register_buffer("opposite", torch.tensor(opposite), persistent=False)
+        self.register_buffer("units", units, persistent=False)
+        self.register_buffer("slopes", torch.linspace(-0.5, 0.5, num_atoms), persistent=False)
+        self.weight = nn.Parameter(torch.zeros(board.num_planes))
+
+    def forward(self, position: Tensor) -> Tensor:
+        """Returns a term for the logits of the value's atoms."""
+        sums = position.sum(1)[:, : len(self.units)] * self.units
+        lead = (sums - sums.index_select(1, self.opposite)).clamp(-MAX_LEAD, MAX_LEAD)
+        return (lead * self.weight).sum(1, keepdim=True) * self.slopes
+
+
 class BoardNetwork(CategoricalNetwork):
     """A residual tower on the planes of a board.
 
@@ -92,6 +118,7 @@ class BoardNetwork(CategoricalNetwork):
         global_pooling: bool = False,
         pooled_legality: bool = False,
         pooled_transition: bool = False,
+        plane_sums: bool = False,
     ) -> None:
         board = cast("Board", spec.state_layout)
         channels = towers.num_channels
@@ -135,6 +162,7 @@ class BoardNetwork(CategoricalNetwork):
         self.legal_anywhere = None
         if pooled_legality:
             self.legal_anywhere = zero_init(nn.Linear(channels, board.num_square_options))
+        self.sums = PlaneSums(board, value_support.size) if plane_sums else None
 
     @property
     def feature_shape(self) -> tuple[int, ...]:
@@ -174,6 +202,8 @@ class BoardNetwork(CategoricalNetwork):
         policy = policy.add(self.slots(self.policy_square, *places), alpha=SQUARE_GAIN)
         legal = legal.add(self.slots(self.legal_square, *places, allowed), alpha=SQUARE_GAIN)
         value, reward, end = (scalars + overall).split(self._scalars, 1)
+        if self.sums is not None:
+            value = value + self.sums(position)
         return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0], features)
 
     def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
@@ -208,5 +238,6 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> Board
         global_pooling=config.global_pooling,
         pooled_legality=config.pooled_legality,
         pooled_transition=config.pooled_transition,
+        plane_sums=config.plane_sums,
         **supports,
     )
