@@ -60,6 +60,15 @@ def test_roles_fill_the_hardware(command, kind, replicas, workers, gpus):
         assert (evaluator_gpus(config, plan) > 0) == (gpus > 0)
 
 
+@pytest.mark.parametrize(
+    ("steps", "kind", "games"),
+    [(100_000, "local", 8), (1_000_000, "ray", 8), (10_000_000, "ray", 53)],
+)
+def test_large_step_budgets_use_the_machine(steps, kind, games):
+    config = resolved("sprites", f"runtime.cores=16 runtime.gpus=1 replay.max_env_steps={steps}")
+    assert (config.runtime.kind, config.selfplay.num_games) == (kind, games)
+
+
 def test_spare_devices_search_deeper():
     assert [resolved("board", on(64, gpus)).search.num_simulations for gpus in (2, 4)] == [32, 96]
     assert [resolved("grid", on(cores, 0)).reanalyze.num_simulations for cores in (2, 32)] == [

@@ -16,6 +16,8 @@ LENGTH_MARGIN = 1.35
 FEWEST_GAMES = 8
 """Smaller batches would leave a worker's time to Python."""
 GPU_GAMES = 256
+STEPS_PER_GAME = 12_500
+"""A budget gets further games only if each has this many steps, for several long episodes."""
 CPU_SQUARES = 12_288
 """Larger batches are no faster on a CPU. The limit halves with each level, as the network grows."""
 REPLAY_BYTES_PER_CORE = 125_000_000
@@ -54,8 +56,9 @@ def fit_data_flow(
     allowed = max(capacity // 2, window) if _fills_gpu(config) else window
     games = min(allowed / WINDOW_PER_FLIGHT / per_game, _useful_games(config, num_squares))
     games = max(games // FEWEST_GAMES, 1) * FEWEST_GAMES
-    may_grow = _fills_gpu(config) and config.replay.max_env_steps is None
-    if games < config.selfplay.num_games or may_grow:
+    if (budget := config.replay.max_env_steps) is not None:
+        games = min(games, max(budget // (workers * STEPS_PER_GAME), config.selfplay.num_games))
+    if games < config.selfplay.num_games or _fills_gpu(config):
         reason = f"each game holds back about {per_game / workers:.0f} positions"
         command = command.choose({"selfplay.num_games": int(games)}, reason)
 

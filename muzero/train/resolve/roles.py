@@ -12,6 +12,8 @@ from muzero.train.resolve.command import Command, Settings
 FLEET_CORES = 8
 FLEET_MINUTES = 15.0
 """A fleet takes a while to start, and its shard and supervisor take about a core."""
+FLEET_STEPS = 1_000_000
+"""One process needs about that time for a budget of this many environment steps."""
 CORES_PER_REPLICA = 3
 MAX_REPLICAS = 8
 """Without a GPU, a single learner could not use the data of many workers."""
@@ -25,7 +27,7 @@ BYTES_PER_CORE = 1_000_000_000
 
 def fit_roles(command: Command) -> Command:
     """Adds the runtime, the learner's replicas, the replay shards and the devices that search."""
-    is_long = (command.config.runtime.minutes or 0.0) >= FLEET_MINUTES
+    is_long = _is_long(command.config)
     if is_long:
         command = _limit_cores(command)
     cores, gpus = hardware_of(command.config)
@@ -36,7 +38,7 @@ def fit_roles(command: Command) -> Command:
             command = coupled if is_long and command.config.runtime.kind == "local" else command
         elif is_long and command.will_start and (obstacle := why_no_fleet(command.config)):
             command = command.fall_back(f"no fleet for the {cores} cores, because {obstacle}")
-        elif is_long:  # a run with a time limit is not reproducible in any case
+        elif is_long:
             command = command.choose({"runtime": "ray"}, reason)
         else:
             command = command.note(f"runtime=ray would use all {cores} cores and {gpus} GPUs")
@@ -57,6 +59,12 @@ def fit_roles(command: Command) -> Command:
         command = command.choose(_gpu_searches(command, gpus), reason)
     shards = min(math.ceil(num_workers(command.config) / WORKERS_PER_SHARD), MAX_SHARDS)
     return command.choose({"runtime.num_replay_shards": shards}, reason)
+
+
+def _is_long(config: Config) -> bool:
+    if config.runtime.minutes is not None:
+        return config.runtime.minutes >= FLEET_MINUTES
+    return (config.replay.max_env_steps or 0) >= FLEET_STEPS
 
 
 def _limit_cores(command: Command) -> Command:
