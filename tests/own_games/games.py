@@ -207,6 +207,51 @@ class Race(Game):
         return {5: "step", 6: "<b>roll</b>"}[action]
 
 
+class Auction(Game):
+    """Buy the cards of a market with coins. It has no board, and one number is a real one."""
+
+    action_space = spaces.Discrete(7)
+
+    def __init__(self, dtype="int8"):
+        self.observation_space = spaces.Dict(
+            market=spaces.Box(0, 100, (6, 2), dtype),
+            coins=codes(0, 100, 2),
+            crowns=codes(0, 50, 1),
+            points=codes(0, 100, 2),
+            tension=spaces.Box(0.0, 1.0, (1,)),
+        )
+
+    def start(self):
+        dtype = self.observation_space["market"].dtype
+        self.market = self.np_random.integers(1, 6, (6, 2)).astype(dtype)
+        self.coins = np.array([3, 3], np.int8)
+        self.points = np.zeros(2, np.int8)
+
+    def moves(self):
+        prices = self.market[:, 0]
+        coins = self.coins[self.player]
+        return np.flatnonzero([*((prices > 0) & (prices <= coins)), coins < 9]).tolist()
+
+    def play(self, action):
+        mover = self.player
+        price, points = (-2, 0) if action == 6 else self.market[action].tolist()
+        self.coins[mover] -= price
+        self.points[mover] += points
+        self.market[action : action + 1] = 0
+        self.player = 1 - mover
+        lead = self.points[mover] - self.points[1 - mover]
+        return None if self.market.any() else float(np.sign(lead))
+
+    def see(self):
+        return {
+            "market": self.market.copy(),
+            "coins": np.roll(self.coins, self.player),
+            "crowns": np.zeros(1, np.int8),
+            "points": np.roll(self.points, self.player),
+            "tension": np.tanh([self.points.sum() / 20], dtype=np.float32),
+        }
+
+
 class Unseeded(Race):
     """No seed reaches its dice."""
 

@@ -135,6 +135,25 @@ def test_gatekeeping_and_the_rules_work(tmp_path):
     assert run.metrics["gatekeeping/accepted"][-1] + run.metrics["gatekeeping/rejected"][-1] >= 1
 
 
+@pytest.mark.parametrize("dtype", ["int8", "uint8"])
+def test_dict_of_counts_trains_exports_and_warm_starts(tmp_path, caplog, dtype):
+    runtime = pytest.importorskip("onnxruntime")
+    form = f"+env.kwargs.dtype={dtype}"
+    first = train(tmp_path / "first", "Auction", form)
+    run = train(tmp_path / "run", "Auction", form, f"init_from={first.folder}")
+    assert "learner/exact_frames" in run.metrics
+    assert "takes a fraction" not in caplog.text
+
+    muzero.export_agent(run.folder, tmp_path / "onnx", format="onnx")
+    agent = run.agent(num_simulations=0)
+    observation, info = agent.make_env().reset(seed=0)
+    given = {f"observation.{name}": part[None] for name, part in observation.items()}
+    given |= {"to_play": np.array([0]), "action_mask": info["action_mask"][None]}
+    policy = runtime.InferenceSession(tmp_path / "onnx" / "policy.onnx")
+    (value,) = policy.run(["expected_return"], given)
+    assert value[0] == pytest.approx(agent.choose(observation, info).value, abs=1e-5)
+
+
 def test_game_without_a_board_is_played_from_a_list(tmp_path):
     train(tmp_path / "run", "Race", "evaluation.opponents=[python:tests.own_games.games:rolls]")
     keys = "<b>roll</b>\n" * 10

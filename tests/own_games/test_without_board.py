@@ -9,9 +9,10 @@ import torch
 from gymnasium import spaces
 
 from muzero.config.compose import compose_unchecked
+from muzero.envs.gym.adapter import make_row
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve.order import adapt, complete
-from tests.own_games.games import Game, codes
+from tests.own_games.games import Auction, Game, codes
 
 
 class Market(Game):
@@ -66,6 +67,24 @@ class Scatter(Game):
         return self.bits.copy()
 
 
+class Piles(Scatter):
+    """Each action also adds to a pile of its own. The entries are a table of 43x3."""
+
+    observation_space = codes(0, 30, 43, 3)
+
+    def start(self):
+        super().start()
+        self.piles = np.zeros(20, np.int8)
+
+    def play(self, action):
+        self.piles[action] += 1
+        return super().play(action)
+
+    def see(self):
+        entries = np.concatenate([self.bits, *[self.piles] * 5, np.zeros(6, np.int8)])
+        return np.random.default_rng(0).permutation(entries).reshape(43, 3)
+
+
 class Slide(gymnasium.Env):
     """One player moves the gap of a sliding puzzle, which is shown as a vector."""
 
@@ -89,7 +108,7 @@ class Slide(gymnasium.Env):
         return self.tiles[self.order], float(is_solved), is_solved, False, {}
 
 
-for each in (Market, Tolls, Scatter, Slide):
+for each in (Auction, Market, Tolls, Scatter, Piles, Slide):
     gymnasium.register(f"Plain{each.__name__}-v0", each, max_episode_steps=40)
 
 
@@ -116,6 +135,45 @@ def test_a_narrow_array_is_counts_whose_view_changes_with_the_turn():
     agent = builder.agent(1)
     frame = np.zeros((1, *builder.spec.frame_shape), builder.spec.frame_dtype)
     assert agent.act(frame, np.array([[True, True]])).shape == (1,)
+
+
+@pytest.mark.parametrize("dtype", ["int8", "uint8"])  # bytes make a packed frame
+def test_a_dict_without_a_board_is_counts_in_the_units_of_its_spaces(dtype):
+    builder = Builder.of(resolved("Auction", f"+env.kwargs.dtype={dtype}"))
+    game = Auction(dtype)
+    game.reset(seed=0)
+    observation = game.step(6)[0]
+    observation["crowns"][0] = 3  # no random game has any
+    with make_row(builder.config.env) as row:
+        frame = row.frames.frame(observation, 1)
+    position, player = builder.network().observe(torch.tensor(frame[None]))
+    expected = spaces.flatten(game.observation_space, observation)
+    np.testing.assert_allclose(position.flatten(), expected, atol=1e-4)
+    assert player.tolist() == [1]
+
+    counts = builder.spec.state_layout
+    assert counts.is_real.tolist() == [False] * 17 + [True]
+    assert counts.shares_sides and counts.gates_inputs
+
+
+def test_varied_moves_are_counts_if_each_action_has_its_own():
+    assert Builder.of(resolved("Piles")).spec.state_layout.name == "counts"
+
+
+def test_an_action_reads_only_the_counts_that_its_gate_passes():
+    transition = Builder.of(resolved("Market")).network().transition
+    torch.nn.init.normal_(transition.change.weight)
+    transition.gate.data[0] = 0.0
+    position = torch.arange(16.0).view(2, 8, 1)
+    player = torch.tensor([0, 1])
+    closed, opened = (transition(position, player, torch.tensor([a, a])).turn for a in (0, 1))
+    torch.testing.assert_close(closed[0], closed[1])
+    assert not torch.isclose(opened[0], opened[1])
+
+
+def test_a_game_with_a_latent_model_is_also_rated():
+    evaluation = resolved("Scatter").evaluation
+    assert (evaluation.opponents, evaluation.elo) == (["random"], True)
 
 
 def test_only_a_game_that_is_won_or_lost_gets_few_atoms():

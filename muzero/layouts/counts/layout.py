@@ -38,6 +38,8 @@ if TYPE_CHECKING:
 MAX_ENTRIES = 1_024
 """A move is predicted by dense layers, which have to learn the rules for each entry separately."""
 MAX_COUNT = 1_000
+REAL_STEPS = 32
+"""A real or a very large number among counts is predicted in this many steps of its range."""
 MAX_CATEGORIES = 16
 """A longer one-hot group is read as a number, such as a score."""
 HIDDEN_SIZES = (128, 128)
@@ -72,6 +74,8 @@ class Counts(Layout):
     """`[F]` the count that takes the place of each when the turn passes, if any does."""
     signs: IndexArray | None = None
     """`[F]` -1 where it is then negated, and otherwise 1."""
+    is_real: BoolArray | None = None
+    """`[E]` the entries that have no unit, and whose predictions are therefore approximate."""
     gates_inputs: bool = False
     """Whether each action selects the counts that the transition reads, and has its own biases."""
     shares_sides: bool = False
@@ -108,7 +112,7 @@ class Counts(Layout):
         if (frames[:, -1] == games.players).all() and (counts := find_counts(frames, arrays)):
             counts = _with_handover(replace(counts, soft_ends=True, gates_inputs=True), games)
             return Match(counts, {"unique_changes": _unique_changes(counts, games)})
-        return f"its observation is not at most {MAX_ENTRIES} counts"
+        return f"its observation is not at most {MAX_ENTRIES:,} counts"
 
     def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
         """Prefers a plain MLP with the rules, and a latent model if moves are too varied."""
@@ -201,7 +205,7 @@ def find_counts(frames: npt.NDArray[np.float32], arrays: Sequence[Array] = ()) -
 
     Args:
         arrays: The parts of a Gymnasium observation. Their spaces also give the units of entries
-            that random games hardly change.
+            that random games hardly change. Up to half of their entries may be real numbers.
     """
     entries = frames[:, :-1].astype(np.float64)
     if one_hot := _one_hot_counts(entries):
@@ -213,10 +217,18 @@ def find_counts(frames: npt.NDArray[np.float32], arrays: Sequence[Array] = ()) -
         if array.unit and np.abs(entries[:, array.entries]).max() <= MAX_COUNT * array.unit:
             factors[array.entries] = 1.0 / array.unit
     counts = np.rint(entries * factors)
-    if np.abs(counts).max() > MAX_COUNT or np.abs(counts - entries * factors).max() > TOLERANCE:
+    is_fraction = np.abs(counts - entries * factors).max(0) > TOLERANCE
+    is_real = is_fraction | (np.abs(counts).max(0) > MAX_COUNT)
+    if is_real.mean() > (0.5 if arrays else 0.0):
         return None
-    integers = counts.astype(np.int64)
-    return Counts(factors=factors, lowest=integers.min(0), highest=integers.max(0))
+    factors[is_real] = REAL_STEPS / np.abs(entries[:, is_real]).max(0)
+    integers = np.rint(entries * factors).astype(np.int64)
+    return Counts(
+        factors=factors,
+        lowest=integers.min(0),
+        highest=integers.max(0),
+        is_real=is_real if is_real.any() else None,
+    )
 
 
 def _read(counts: Counts, games: Games) -> npt.NDArray[np.float64]:
@@ -307,7 +319,8 @@ def _invalid_counts(counts: Counts, scales: FloatArray, values: Values) -> Itera
         problem = "begins a group that is read as one number, but is no longer one-hot"
     else:
         scaled = numbers * counts.factors
-        entries = np.flatnonzero((np.abs(scaled - np.rint(scaled)) > TOLERANCE).any(0))
+        is_fraction = (np.abs(scaled - np.rint(scaled)) > TOLERANCE).any(0)
+        entries = np.flatnonzero(is_fraction & (counts.is_real is None or ~counts.is_real))
         problem = "was a count in random play, but takes a fraction that the model cannot predict"
     for entry in entries.tolist():
         yield Fault(entry, problem)

@@ -69,12 +69,11 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
             f"random games last {task.game_length:.0f} moves",
         )
     command = _fit_search(_fit_capacity(command, spec, follows_rule), spec, task)
+    if follows_rule or (isinstance(config.env, GymConfig) and "experiment" not in command.given):
+        command = _fit_elo(_fit_matches(command, spec), spec)
     if not follows_rule:
         return command
     command = _fit_ownership(command, spec)
-    command = _fit_matches(command, spec)
-    if command.config.evaluation.opponents == ["random"] and not why_no_matches(config.env, spec):
-        command = command.choose({"evaluation.elo": True}, "random play is soon always beaten")
     squares = task.found.num_cells if task.found else 1
     return fit_data_flow(fit_simulations(command), spec, _played_length(command, task), squares)
 
@@ -87,6 +86,13 @@ def _fit_matches(command: Command, spec: EnvSpec) -> Command:
     if env.vectorization == "async":  # its games may be unable to share a process
         return command
     return command.choose(MATCHES, "the game has two players")
+
+
+def _fit_elo(command: Command, spec: EnvSpec) -> Command:
+    config = command.config
+    if config.evaluation.opponents != ["random"] or why_no_matches(config.env, spec):
+        return command
+    return command.choose({"evaluation.elo": True}, "random play is soon always beaten")
 
 
 def _opening_moves(config: Config, task: TaskDescription, follows_rule: bool) -> int:
