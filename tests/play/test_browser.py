@@ -52,6 +52,23 @@ def page(browser, *game, moves=(), address="", **options):
             browser.page.goto("about:blank")
 
 
+@pytest.mark.parametrize(("side", "colour"), [("first", "black"), ("second", "white")])
+def test_chess_is_shown_from_the_side_of_the_person(browser, side, colour):
+    def box(selector):
+        return browser.page.locator(selector).bounding_box()
+
+    with page(browser, "env=chess", "network=mlp", side=side, num_simulations=2):
+        browser.wait("game.turn === 'person' && !ui.busy")
+        assert colour in browser.text("#headline")
+        king = "e8" if colour == "black" else "e1"
+        assert box(f"[aria-label^='{king}:']")["y"] > box("[aria-label^='e4:']")["y"]
+        browser.page.evaluate("ui.cursor = 27")
+        browser.press("ArrowRight")
+        assert (
+            box(f"[data-cell='{browser.value('ui.cursor')}']")["x"] > box("[data-cell='27']")["x"]
+        )
+
+
 def test_othello_shows_legal_moves_and_the_disc_count(browser):
     with page(browser, "env=othello", "network=mlp", moves=[37, 43, 18, 19]):
         dots = "[...document.querySelectorAll('.dot')].map((dot) => +dot.parentNode.dataset.cell)"

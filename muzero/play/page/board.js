@@ -2,13 +2,19 @@
 "use strict";
 const CHESS = {k: "♚", q: "♛", r: "♜", b: "♝", n: "♞", p: "♟\uFE0E"};  // U+FE0E selects the text glyph, not the emoji
 
+/* A person who plays Black, which is OpenSpiel's first player, sees a chess board from that side. */
+const isFlipped = (board) => board.style === "chess" && game.settings.side === "first";
 function geometry(board) {
   const hex = board.style === "hex", left = board.row_labels.some(Boolean) ? 56 : 12, h = hex ? 86.6 : 100, top = hex ? 62 : 46;
   return {
     width: left + board.columns * 100 + (hex ? (board.rows - 1) * 50 + 16 : 12),
     height: top + (board.rows - 1) * h + 100 + (hex ? 24 : 12),
     left, top,
-    at: (i) => { const r = Math.floor(i / board.columns), c = i % board.columns; return [left + c * 100 + 50 + (hex ? r * 50 : 0), top + r * h + 50]; },
+    at: (cell) => {
+      const i = isFlipped(board) ? board.cells.length - 1 - cell : cell;
+      const r = Math.floor(i / board.columns);
+      return [left + i % board.columns * 100 + 50 + (hex ? r * 50 : 0), top + r * h + 50];
+    },
   };
 }
 function drawBoard() {
@@ -55,7 +61,7 @@ function drawLines(svg, board, size, area) {
 }
 function drawAxes(svg, board, size) {
   board.column_labels.forEach((label, c) => draw(svg, "text", {x: size.at(c)[0], y: 24, class: "axis"}, board.style === "drop" ? String(c + 1) : label));
-  board.row_labels.forEach((label, r) => draw(svg, "text", {x: size.at(r * board.columns)[0] - (board.style === "hex" ? 84 : 78), y: size.at(r * board.columns)[1], class: "axis"}, label));
+  board.row_labels.forEach((label, r) => draw(svg, "text", {x: board.style === "hex" ? size.at(r * board.columns)[0] - 84 : size.left - 28, y: size.at(r * board.columns)[1], class: "axis"}, label));
 }
 /* Hex: each player's two edges, in the colour of the pieces that must connect them. */
 function drawEdges(svg, board, size) {

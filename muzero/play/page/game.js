@@ -186,7 +186,7 @@ document.addEventListener("keydown", (event) => {
   const keys = {u: press("undo"), h: press("hint"), n: press("new"), r: record, l: press("switch"), p: press("play"), a: press("agent"), g: press("review"),
     o: () => setOverlay(OVERLAYS[(OVERLAYS.indexOf(ui.overlay) + 1) % OVERLAYS.length]), m: () => $("list").focus(), "?": press("help"),
     "[": () => browse(game.shown - 1), "]": () => browse(game.shown + 1), Escape: () => { if (ui.picked.length) { ui.picked = []; drawBoard(); } else if (!game.is_newest) browse(game.moves.length); }};
-  if (arrows[key]) moveCursor(...arrows[key]);
+  if (arrows[key]) moveCursor(...arrows[key].map((step) => isFlipped(game.board) ? -step : step));
   else if ((key === "Enter" || key === " ") && target.closest && target.closest(".cell")) choose(ui.cursor);
   else if (/^[1-9]$/.test(key)) digit(Number(key) - 1);
   else if (keys[key]) keys[key]();
