@@ -66,7 +66,7 @@ def _mlp(config: MLPConfig, spec: NetworkSpec, choice: Choice) -> Iterator[str]:
                 "height, width], but this environment's observations are "
                 f"{list(spec.observation_shape)}: set network.encoder=flat"
             )
-    elif has_image_parts(config, spec):
+    elif has_image_parts(config, spec) and choice.transition != "changes":
         yield (
             "network.encoder is 'flat'; network.memory and structured observations read each "
             "image with convolutions: set network.encoder=auto, or flatten the observations with "

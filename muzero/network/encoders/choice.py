@@ -41,6 +41,8 @@ def suited_encoder(
 def choose_encoder(config: MLPConfig, spec: NetworkSpec) -> str:
     """Returns the encoder that `config` names, or the one that suits `spec` if it names none."""
     default = "flat"
+    if config.transition == "changes":  # it reads the numbers of any array as they are
+        return encoder_of(config, default)
     if has_image_parts(config, spec):
         default = "conv"
     elif config.encoder == "auto":
