@@ -83,6 +83,10 @@ class PlaySearch:
         is_kept &= np.allclose(predicted, self._root_latent(), 0.0, LATENT_TOLERANCE)
 
         search = self.search
+        if self._budget == 0:
+            # Engines warm up with one search. Reuse would otherwise be compiled on their clock.
+            search.begin(root, legal)
+            search.keep_subtrees(np.array([-1]))
         search.begin(root, legal, num_simulations=np.array([num_simulations]), kept=is_kept)
         while (selection := search.select()) is not None:
             search.update(self._model.recurrent(selection))

@@ -1,12 +1,14 @@
 """The search for single positions, in `Agent.choose`, the page and the engines."""
 
 import itertools
+from unittest import mock
 
 import pyspiel
 import pytest
 from open_spiel.python.algorithms.minimax import alpha_beta_search
 
 import muzero
+from mcts import reuse
 from muzero.config.store import load_config
 from muzero.play.analyst import Analyst, RunCheckpoints
 from muzero.play.errors import RequestError
@@ -61,6 +63,13 @@ def test_the_tree_below_both_moves_is_kept_until_reset(agent):
     assert set(second.visits) == set(state.legal_actions())
     agent.reset()
     assert simulations(agent, state)[1] == 64
+
+
+def test_the_first_search_also_loads_the_kernel_of_reuse():
+    agent = muzero.load_agent(OTHELLO, batch_size=1, overrides=LEAVES)
+    with mock.patch.object(reuse, "keep_subtrees", wraps=reuse.keep_subtrees) as kernel:
+        assert simulations(agent, after("othello"))[1] == 64
+    kernel.assert_called_once()
 
 
 def test_another_line_or_new_weights_start_a_new_tree(agent):
