@@ -42,6 +42,7 @@ FAMILIES = {
     "boards": Family(BOARD, TORCH),  # training and inference share their convolution
     "boards_go": Family(GO, TORCH),
     "resnet_inference": Family(LATENT, "search.backend=torch"),
+    "resnet_inference_hex": Family(BOARD.replace("othello", "hex"), "search.backend=torch"),
     "mlp_inference": Family("experiment=tictactoe", "search.backend=torch"),
     "glimpses": Family(
         "env=atari env.game=breakout env.sprites=false algorithm=action_values",

@@ -52,8 +52,8 @@ class Chooser:
         return actions
 
 
-def load(run: str, simulations: int, leaves: int) -> Agent:
-    overrides = [f"evaluation.play_leaves={leaves}"]
+def load(run: str, simulations: int, leaves: int, *settings: str) -> Agent:
+    overrides = [f"evaluation.play_leaves={leaves}", *settings]
     return muzero.load_agent(run, num_simulations=simulations, batch_size=1, overrides=overrides)
 
 
@@ -77,6 +77,8 @@ def compare(run: str, options: argparse.Namespace) -> None:
     former = speed(agents[0], states, None)
     faster = speed(agents[1], states, 0.5)
     print(f"{run}: {faster:,.0f} simulations per second instead of {former:,.0f}", flush=True)
+    plain = speed(load(run, 256, 0, "search.backend=torch"), states, None)
+    print(f"  {plain:,.0f} with one leaf and without the network's kernels", flush=True)
     if not options.games:
         return
 

@@ -44,6 +44,19 @@ def test_board_of_a_game(name, shape, num_options, num_symmetries):
     assert len(task.symmetries) == num_symmetries
 
 
+@pytest.mark.medium
+def test_morris_is_also_placed_by_its_effects(monkeypatch):
+    known = of_game("nine_mens_morris").found
+    monkeypatch.setattr("muzero.layouts.board.detection.known_board", lambda game: (None, None))
+    found = detected(OpenSpielConfig(game="nine_mens_morris", name="unknown")).found
+    points = known.squares[0, :24, 0]
+    assert found.squares[0, :24, 0].tolist() == points.tolist()
+    steps = found.squares[0, 24:, 0].reshape(24, 24)
+    is_placed = steps < found.num_cells
+    assert is_placed.sum() >= 64  # the steps along the lines
+    assert ((steps == points) | (steps == points[:, None]))[is_placed].all()
+
+
 @pytest.mark.parametrize("name", ["mancala", "pig", "nim"])
 def test_games_without_squares_get_no_board(name):
     assert of_game(name).found is None
