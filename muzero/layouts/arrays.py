@@ -8,6 +8,7 @@ from math import prod
 from typing import Any, NamedTuple
 
 import numpy as np
+import numpy.typing as npt
 
 from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray, FloatArray
@@ -84,7 +85,7 @@ def _num_codes(space: Any) -> int | None:
     return count if is_uniform and count <= MAX_VALUES else None
 
 
-def _unit(space: Any, spans: FloatArray) -> float | None:
+def _unit(space: Any, spans: npt.NDArray[np.float64]) -> float | None:
     """Returns `Array.unit`, given the range that each entry of a space has in a frame."""
     from gymnasium import spaces
 

@@ -115,9 +115,9 @@ class CompiledRollouts:
 class OtherForm:
     """Lets an agent play a form of its game that it was not trained on."""
 
-    num_frames = 1
-
     def __init__(self, agent: Agent) -> None:
+        assert agent.env_config is not None
+        self.num_frames = agent.env_config.num_stacked_frames
         self._agent = agent
         self._env: Any = agent.make_env().unwrapped
 
@@ -125,9 +125,18 @@ class OtherForm:
         """Returns one action for each position of a `suite.own_games.Game`."""
         if not states:
             return []
-        envs = [_env_at(position) for position in states]
-        shown = [(*self._env.show(env.state), self._env.legal) for env in envs]
-        observations, infos, moves = zip(*shown, strict=True)
-        legal = np.array([info["action_mask"] for info in infos])
-        chosen = self._agent.act(list(observations), legal, to_play=[x["to_play"] for x in infos])
-        return [_action_of(x, own[int(a)]) for x, own, a in zip(envs, moves, chosen, strict=True)]
+        observations = []
+        players = []
+        masks = []
+        moves = []
+        for position in states:
+            shown = [self._env.show(_env_at(x).state) for x in position.recent(self.num_frames)]
+            frames, infos = zip(*shown, strict=True)
+            observations.append(np.stack(frames) if self.num_frames > 1 else frames[0])
+            players.append([info["to_play"] for info in infos])
+            masks.append(infos[-1]["action_mask"])
+            moves.append(self._env.legal)
+
+        chosen = self._agent.act(observations, np.array(masks), to_play=players)
+        played = zip(states, moves, chosen.tolist(), strict=True)
+        return [_action_of(_env_at(position), own[action]) for position, own, action in played]
