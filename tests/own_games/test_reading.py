@@ -12,9 +12,10 @@ from muzero.envs.gym.check_game import game_warnings, random_games
 from muzero.envs.gym.game import GymPosition
 from muzero.envs.registry import describe_env, make_reader
 from muzero.envs.task.probe import Probe
+from muzero.layouts.board.actions import ActionSquares
 from muzero.layouts.board.planes import split_levels
 from muzero.layouts.board.transition import ChangeTransition
-from muzero.layouts.board.view import ActionSquares, BoardView
+from muzero.layouts.board.view import BoardView
 from muzero.network.changes.categorical import Change
 from muzero.network.transition import Outcome
 from tests.own_games.games import Cram, after, game_of, id_of
