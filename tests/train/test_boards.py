@@ -239,7 +239,7 @@ def test_transition_learns_the_moves_of_unseen_games():
         losses = transition.losses(prediction, Outcome(real))["next_frame"]
         (losses.mean() / position[0].numel()).backward()
         optimizer.step()
-    network.head.bias.data.view(2, -1)[:, -1] = -1e4  # untrained, it gives an end even odds
+    network.head.bias.data[-1] = -1e4  # untrained, it gives an end even odds
     latent = network.represent(torch.tensor(games.frames))
     predicted = network.eval().recurrent_inference(latent[unseen], action[unseen]).latent
     assert (predicted == latent[unseen + 1]).all(1).float().mean() > 0.9

@@ -44,7 +44,7 @@ def test_every_plan_fits_with_a_margin(layout, machine, budget, monkeypatch):
     need = memory.check_memory(Builder.of(config))
     assert memory.host_bytes(config, need) < 0.9e9 * host
     assert not gpus or memory.gpu_bytes(config, need) < 0.9e9 * gpu
-    assert config.runtime.kind == ("ray" if "minutes" in budget else "local")
+    assert config.runtime.kind == "ray"
 
 
 def test_the_cache_that_a_server_allocates_fits_on_its_gpu(monkeypatch):
