@@ -11,12 +11,20 @@ from typing import Any
 import gymnasium
 import pytest
 
+from muzero.layouts import registry
 from tests.typed import run_as_command
 
 FOLDER = Path(__file__).resolve().parents[2] / "examples"
 SMALL = ("debug=smoke", "runtime.overlap=false", "logger.tensorboard=false")
 MOST_SECONDS = 240
 """Twice what an example may take on one slow core, since tests share theirs."""
+
+
+@pytest.fixture(autouse=True)
+def own_registry(monkeypatch):
+    """Keeps the layout that an example registers from being detected in later tests."""
+    registry.built_in_layouts()
+    monkeypatch.setattr(registry, "_LAYOUTS", dict(registry._LAYOUTS))
 
 
 def run(name: str, *arguments: str, folder: Path, typed: str = "") -> str:
