@@ -210,11 +210,11 @@ class Race(Game):
 class Auction(Game):
     """Buy the cards of a market with coins. It has no board, and one number is a real one."""
 
-    action_space = spaces.Discrete(7)
+    action_space = spaces.Discrete(8)
 
     def __init__(self, dtype="int8"):
         self.observation_space = spaces.Dict(
-            market=spaces.Box(0, 100, (6, 2), dtype),
+            market=spaces.Box(0, 100, (7, 2), dtype),
             coins=codes(0, 100, 2),
             crowns=codes(0, 50, 1),
             points=codes(0, 100, 2),
@@ -223,7 +223,7 @@ class Auction(Game):
 
     def start(self):
         dtype = self.observation_space["market"].dtype
-        self.market = self.np_random.integers(1, 6, (6, 2)).astype(dtype)
+        self.market = self.np_random.integers(1, 6, (7, 2)).astype(dtype)
         self.coins = np.array([3, 3], np.int8)
         self.points = np.zeros(2, np.int8)
 
@@ -234,7 +234,7 @@ class Auction(Game):
 
     def play(self, action):
         mover = self.player
-        price, points = (-2, 0) if action == 6 else self.market[action].tolist()
+        price, points = (-2, 0) if action == 7 else self.market[action].tolist()
         self.coins[mover] -= price
         self.points[mover] += points
         self.market[action : action + 1] = 0

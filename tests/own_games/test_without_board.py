@@ -142,7 +142,7 @@ def test_a_dict_without_a_board_is_counts_in_the_units_of_its_spaces(dtype):
     builder = Builder.of(resolved("Auction", f"+env.kwargs.dtype={dtype}"))
     game = Auction(dtype)
     game.reset(seed=0)
-    observation = game.step(6)[0]
+    observation = game.step(7)[0]
     observation["crowns"][0] = 3  # no random game has any
     with make_row(builder.config.env) as row:
         frame = row.frames.frame(observation, 1)
@@ -152,7 +152,7 @@ def test_a_dict_without_a_board_is_counts_in_the_units_of_its_spaces(dtype):
     assert player.tolist() == [1]
 
     counts = builder.spec.state_layout
-    assert counts.is_real.tolist() == [False] * 17 + [True]
+    assert counts.is_real.tolist() == [False] * 19 + [True]
     assert counts.shares_sides and counts.gates_inputs
 
 

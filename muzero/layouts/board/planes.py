@@ -106,9 +106,8 @@ def arrangements_of_arrays(arrays: Sequence[Array], size: int) -> Iterator[Index
     if (boards := aligned(arrays, size + 1)) is not None:
         yield with_constants(boards, size)
         return
-    largest = max((each.entries for each in arrays), key=np.size)
-    # A narrow table, such as a price and points for each card, already has its true shape.
-    for boards in folded(largest) if largest.ndim == 1 else ():
+    vector = max((each.entries.ravel() for each in arrays), key=len)
+    for boards in folded(vector):
         yield with_constants(boards, size)
 
 
