@@ -49,8 +49,10 @@ from mcts.records import Constants, Recent, Row, Rule, Trees
 from mcts.reductions import first_lane
 from mcts.vectors import load
 
-Extras = tuple[IntArray, FloatArray, IntArray, float, float]
-"""`[B, N + 1]` the waiting leaves below each node, the fields of `Proofs`, and the sharpness."""
+Extras = tuple[IntArray, FloatArray, IntArray, float, float, float]
+"""`[B, N + 1]` the waiting leaves below each node, the fields of `Proofs`, `backup_sharpness` and
+`first_play_reduction`.
+"""
 BLOCKED = -1
 """In place of a key: every move that is worth trying waits for the model."""
 FIRST_LEAVES, VISITS_PER_LEAF = 3, 3
@@ -58,7 +60,9 @@ FIRST_LEAVES, VISITS_PER_LEAF = 3, 3
 
 
 @inlined
-def _choose(row: Row, rule: Rule, proofs: Proofs, waiting: IntArray, node: int) -> int:
+def _choose(
+    row: Row, rule: Rule, proofs: Proofs, waiting: IntArray, reduction: float, node: int
+) -> int:
     """Return the key that PUCT selects, without waiting leaves and proved losses."""
     base, floats, ints, layout = row
     record = record_of(base, node)
@@ -71,12 +75,14 @@ def _choose(row: Row, rule: Rule, proofs: Proofs, waiting: IntArray, node: int) 
     offset, inverse, unvisited = scale_q(row, rule, node, blocks, recent, load(floats, blocks))
     bonus = rule.exploration[int(floats[record + VISITS]) + waiting[node]]
     best = BLOCKED
+    tried = 0.0
     highest = -math.inf
     for slot in range(ints[record + NUM_CHILDREN]):
         edge = blocks + edge_of(slot)
         key = int(ints[edge + KEY_OFFSET])
         child = node_of(key, ints)
         visits = floats[record_of(base, child) + VISITS]
+        tried += floats[edge + PRIOR_OFFSET]
         if visits == 0 or edge_outcome(row, proofs, child) <= -proofs.winning:
             continue
         score = (floats[edge] - first_lane(offset)) * first_lane(inverse)
@@ -86,6 +92,7 @@ def _choose(row: Row, rule: Rule, proofs: Proofs, waiting: IntArray, node: int) 
             highest = score
 
     score = unvisited + bonus * floats[record + FREE_PRIOR]
+    score -= reduction * math.sqrt(tried)
     is_better = score > highest or (score == highest and free < action_of(best, ints))
     return make_key(free, 0, ints) if is_better and free != NOTHING_LEFT else best
 
@@ -192,12 +199,12 @@ def select_leaves(
             if num_left[index] == 0:
                 break
             node = 0
-            key = _choose(row, rule, proofs, waiting, node)
+            key = _choose(row, rule, proofs, waiting, extras[5], node)
             while key != BLOCKED and node_of(key, ints) != 0:
                 node = node_of(key, ints)
                 if not math.isnan(proofs.outcome[node]):
                     break
-                key = _choose(row, rule, proofs, waiting, node)
+                key = _choose(row, rule, proofs, waiting, extras[5], node)
             if key == BLOCKED:
                 break
 

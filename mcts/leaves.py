@@ -40,15 +40,24 @@ class LeafSettings:
     """A move weighs `visits * exp(backup_sharpness * q)` in its parent's value and in the policy.
     Above 0, the poor moves that fill a batch hardly lower the value of a good position.
     """
+    first_play_reduction: float = 0.0
+    """Lowers the normalized value of a node's unvisited moves by this times the square root of the
+    prior of its visited ones, as in KataGo.
+    """
+    max_logit_gap: float = math.inf
+    """Below the root, a move whose logit is lower than the highest by more than this is never
+    tried. A tiny prior does not prevent that, because unvisited moves have their parent's value.
+    """
 
     def __post_init__(self) -> None:
-        for name in ("num_leaves", "winning_return", "prior_temperature"):
+        for name in ("num_leaves", "winning_return", "prior_temperature", "max_logit_gap"):
             if not getattr(self, name) > 0:
                 raise ValueError(f"{name}={getattr(self, name)!r}: must be above 0")
-        if not 0.0 <= self.backup_sharpness < math.inf:
-            raise ValueError(
-                f"backup_sharpness={self.backup_sharpness!r}: must be finite and at least 0"
-            )
+        for name in ("backup_sharpness", "first_play_reduction"):
+            if not 0.0 <= getattr(self, name) < math.inf:
+                raise ValueError(f"{name}={getattr(self, name)!r}: must be finite and at least 0")
+        if self.proves and self.max_logit_gap < math.inf:
+            raise ValueError("a proof needs all moves; leave out max_logit_gap or proves")
 
 
 class LeafSearch(Search):
@@ -87,7 +96,12 @@ class LeafSearch(Search):
         self._length = np.zeros(shape, np.int32)
         waiting = np.zeros(shape, np.int32)
         proofs = self._outcome, self._length, float(leaves.winning_return)
-        extras = waiting, *proofs, float(leaves.backup_sharpness)
+        extras = (
+            waiting,
+            *proofs,
+            float(leaves.backup_sharpness),
+            float(leaves.first_play_reduction),
+        )
         self._arguments: tuple[Any, Any, Any] = *self._rule.shared, extras
         self._edges = np.zeros((4, batch_size * leaves.num_leaves), np.int32)
         self._num_edges = 0
@@ -127,6 +141,8 @@ class LeafSearch(Search):
                 raise ValueError(f"the model's {name} has shape {array.shape}, expected {expected}")
             arrays.append(array)
         reward, discount, logits, value = arrays
+        if self.leaves.max_logit_gap < math.inf:
+            logits[logits < logits.max(1, keepdims=True) - self.leaves.max_logit_gap] = -np.inf
         logits /= self.leaves.prior_temperature
 
         self._is_selected = False

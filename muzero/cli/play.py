@@ -137,6 +137,7 @@ def play_with_search(
         simulations = config.evaluation.num_simulations or config.search.num_simulations
     else:
         config.evaluation.graph_simulations = 0
+        config.evaluation.play_leaves = config.evaluation.play_leaves or 0
     analyst = Analyst(builder, RunCheckpoints(run_dir), time_limit=arguments.time_limit)
     if engine_output is not None and arguments.uci:
         _serve_uci(analyst, step, arguments, engine_output)

@@ -274,10 +274,11 @@ class EvaluationConfig:
     episode, in addition to `num_simulations` for each move. Evaluations during training use at most
     4,096. 0 uses the tree search.
     """
-    play_leaves: int = limited(0, Range(0, 256))
+    play_leaves: int | None = limited(None, Range(0, 256))
     """In a two-player game without chance: the leaves per network call of the
     [search for play](search.md#search-for-play), which is used if a move has a time. 0 uses the
-    search of training, as a number of simulations always does.
+    search of training, as a number of simulations always does. Null is 16 where that is supported,
+    unless the agent is loaded with a number of simulations or other search settings.
     """
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,

@@ -157,7 +157,7 @@ class Analyst:
     @property
     def is_anytime(self) -> bool:
         """Whether a timed search can stop at any time, and continues the tree of the last."""
-        return self.builder.config.evaluation.play_leaves > 0
+        return self.builder.play_leaves > 0
 
     def simulations_for(self, num_simulations: int, seconds: float | None) -> int:
         """Return the simulations to allow, if a move has this time instead of their number."""
@@ -356,9 +356,8 @@ class Analyst:
         """Return the actor of timed searches, whose `play_search` allocates its own tree."""
         self._load(step)
         if self._playing is None:
-            model = self.builder.model(self.builder.config.evaluation.play_leaves, 1)
-            model.load(self._weights, step)
-            self._playing = self.builder.analysing_actor(model, 1)
+            self._playing = self.builder.playing_actor()
+            self._playing.model.load(self._weights, step)
         return self._playing
 
     def _prepare(self, step: int, num_simulations: int) -> Actor:

@@ -27,6 +27,7 @@ from muzero.storage.runs import check_checkpoint, run_folder
 logger = logging.getLogger(__name__)
 
 _PLAYER_BATCH_SIZE = 64
+_MODEL_SETTINGS = ("dynamics", "backend", "device", "bfloat16", "cuda_graph", "num_threads")
 
 
 def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
@@ -38,8 +39,7 @@ def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()
     Raises:
         ValueError: `load_config` rejects the saved config or the overrides.
     """
-    config = load_config(run_dir, overrides, plays=True)
-    config.env = with_current_size(config.env)
+    config = _config_for_play(run_dir, overrides)
     device = config.runtime.device
     if device.startswith("cuda") and not any(o.startswith("runtime.device=") for o in overrides):
         try:
@@ -53,6 +53,23 @@ def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()
             )
             config.runtime.device = "auto"
     return config
+
+
+def _config_for_play(run_dir: str | Path, overrides: Sequence[str]) -> Config:
+    config = load_config(run_dir, overrides, plays=True)
+    config.env = with_current_size(config.env)
+    if config.evaluation.play_leaves is None and any(map(_sets_search, overrides)):
+        config.evaluation.play_leaves = 0
+    return config
+
+
+def _sets_search(override: str) -> bool:
+    """Returns whether an override is of a setting that the search for play would ignore."""
+    name = override.partition("=")[0]
+    is_of_search = name.startswith(
+        ("search", "evaluation.num_simulations", "evaluation.stop_early")
+    )
+    return is_of_search and name.removeprefix("search.") not in _MODEL_SETTINGS
 
 
 def selects_best(run_dir: Path, checkpoint: str, step: int | None) -> bool:
@@ -154,8 +171,7 @@ def load_agent(
             unless the best outplayed it at the end of training.
     """
     folder = run_folder(run_dir)
-    config = load_config(folder, overrides, plays=True)
-    config.env = with_current_size(config.env)
+    config = _config_for_play(folder, overrides)
     if overrides:
         check_for_playing(config)
     config.runtime.device = device

@@ -231,3 +231,19 @@ def test_misuse_is_rejected():
     output.value[-1] = np.nan
     with pytest.raises(ValueError, match="non-finite"):
         search.update(output)
+
+
+def test_first_play_reduction_narrows_the_tree():
+    settings = SearchSettings(kind="puct", num_simulations=24, first_play_urgency="parent")
+    widths = []
+    for reduction in (0.0, 100.0):
+        leaves = LeafSettings(first_play_reduction=reduction)
+        search = LeafSearch(settings, leaves, batch_size=3, num_actions=NUM_ACTIONS)
+        model = RandomModel(3)
+        widths.append((run(search, model, *model.roots()).visits > 0).sum())
+    assert widths[0] > widths[1] == 3
+
+
+def test_proofs_reject_a_limit_on_the_moves():
+    with pytest.raises(ValueError, match="a proof needs all moves"):
+        LeafSettings(proves=True, max_logit_gap=50.0)

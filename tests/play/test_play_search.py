@@ -10,6 +10,8 @@ from open_spiel.python.algorithms.minimax import alpha_beta_search
 import muzero
 from mcts import reuse
 from muzero.config.store import load_config
+from muzero.inference.local import LocalModel
+from muzero.network.base import ILLEGAL_PENALTY
 from muzero.play.analyst import Analyst, RunCheckpoints
 from muzero.play.errors import RequestError
 from muzero.play.session import Session
@@ -105,7 +107,28 @@ def test_the_time_ends_a_search(agent, monkeypatch):
         agent.choose(after("othello"), seconds=0)
 
 
-def test_a_time_gets_the_search_of_training_by_default():
+def test_a_time_gets_the_search_for_play_unless_simulations_are_given(monkeypatch):
+    monkeypatch.setattr("muzero.evaluation.agent.MAX_SIMULATIONS", 70)
+    assert simulations(muzero.load_agent(OTHELLO), after("othello"))[1] == 70
+    assert simulations(muzero.load_agent(OTHELLO, num_simulations=8), after("othello"))[1] == 8
+
+
+def test_moves_that_a_learned_model_rules_out_are_never_searched(monkeypatch):
+    recurrent = LocalModel.recurrent
+    below_root = []
+
+    def with_one_legal_move(model, selection):
+        below_root.extend(selection.action[selection.parent > 0])
+        output = recurrent(model, selection)
+        output.prior_logits[:, 1:] -= ILLEGAL_PENALTY
+        return output
+
+    monkeypatch.setattr(LocalModel, "recurrent", with_one_legal_move)
+    simulations(muzero.load_agent("builtin:connect_four"), after("connect_four"))
+    assert set(below_root) == {0}
+
+
+def test_settings_of_the_search_of_training_select_it():
     few = "search.max_num_considered_actions=2"
     visits = simulations(muzero.load_agent(OTHELLO, overrides=[few]), after("othello"))[0].visits
     assert sorted(visits.values()) == [0, 0, 32, 32]

@@ -49,7 +49,7 @@ from muzero.runtime.assembly.initial_weights import load_initial_weights
 from muzero.runtime.assembly.league import join_league
 from muzero.runtime.assembly.networks import network_spec
 from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_planner, agent_plans
-from muzero.runtime.assembly.play import play_search
+from muzero.runtime.assembly.play import play_leaves, play_search
 from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
 from muzero.runtime.assembly.searches import search_settings
@@ -346,6 +346,8 @@ class Builder:
     def searching_agent(self, batch_size: int, num_simulations: int | None) -> Agent:
         """Builds the agent of an algorithm that searches."""
         plans = num_simulations is None and agent_plans(self.config)
+        # A time replaces the caller's number of simulations only if the config asks for that.
+        is_timed = num_simulations is None or bool(self.config.evaluation.play_leaves)
         if num_simulations is None:
             num_simulations = self.config.evaluation.num_simulations
         settings = None
@@ -355,13 +357,28 @@ class Builder:
             )
         rows = max(batch_size, self.spec.entities.batched_roots if self.spec.entities else 0)
         rows = max(rows, PLANNING_ROWS) if plans else rows
-        rows = rows if settings is None else max(rows, self.config.evaluation.play_leaves)
+        leaves = self.play_leaves if is_timed and settings is not None else 0
+        rows = max(rows, leaves)
         model = self.model(rows, 0 if settings is None else settings.num_simulations)
         noise = self.config.evaluation.noise_for(self.spec.num_players)
         agent = self._agent(model, settings, batch_size, noise)
+        if leaves:
+            agent.actor.play_search = play_search(self.config, self.spec, model, leaves)
         if plans and settings is not None:
             agent.actor.planner = agent_planner(self.config, self.spec, cast("LocalModel", model))
         return agent
+
+    @property
+    def play_leaves(self) -> int:
+        """The leaves per network call of the search for play, or 0 if the run does not use it."""
+        return play_leaves(self.config, self.spec, self.num_chance_outcomes)
+
+    def playing_actor(self) -> Actor:
+        """Returns an actor for moves with a time. Load its weights with `actor.model.load`."""
+        model = self.model(self.play_leaves, 1)
+        actor = self.analysing_actor(model, 1)
+        actor.play_search = play_search(self.config, self.spec, model, self.play_leaves)
+        return actor
 
     def analysing_actor(
         self, model: SearchModel, num_simulations: int, noise: float = 0.0
@@ -372,7 +389,7 @@ class Builder:
     def _agent(
         self, model: SearchModel, settings: SearchSettings | None, batch_size: int, noise: float
     ) -> Agent:
-        agent = Agent(
+        return Agent(
             model,
             settings,
             num_actions=self.spec.num_actions,
@@ -385,10 +402,6 @@ class Builder:
             idle_reward=self.config.search.idle_reward,
             check_observation=self._conversion_check(),
         )
-        if settings is not None:
-            outcomes = self.num_chance_outcomes
-            agent.actor.play_search = play_search(self.config, self.spec, model, outcomes)
-        return agent
 
     def model(
         self, batch_size: int, num_simulations: int, max_depth: int | None = None

@@ -9,30 +9,38 @@ from muzero.envs.base import EnvSpec
 from muzero.evaluation.play_search import PlaySearch
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, SearchModel
+from muzero.network.base import ILLEGAL_PENALTY
 
+DEFAULT_LEAVES = 16
 EXPLORATION = 0.625
 """PUCT's c1, for values that are normalized to [0, 1]."""
 PRIOR_TEMPERATURE = 1.4
 """Policies that were trained on a few Gumbel simulations are too sharp for a long search."""
+FIRST_PLAY_REDUCTION = 0.1
+"""KataGo's value, for a range of 1."""
 BACKUP_SHARPNESS = 6.0
 """For values from -1 to 1. A move that is 0.12 worse than the best counts half."""
 
 
-def play_search(
-    config: Config, spec: EnvSpec, model: SearchModel, num_chance_outcomes: int
-) -> PlaySearch | None:
-    """Returns the search of `evaluation.play_leaves`, or None if that is 0.
+def play_leaves(config: Config, spec: EnvSpec, num_chance_outcomes: int) -> int:
+    """Resolves `evaluation.play_leaves`.
 
     Raises:
-        ValueError: The game or the search of this run does not support it.
+        ValueError: It is above 0, and the game or the search of this run does not support it.
     """
-    if not config.evaluation.play_leaves:
-        return None
-    if reason := _why_unsupported(config, spec, has_chance=num_chance_outcomes > 0):
+    count = config.evaluation.play_leaves
+    reason = _why_unsupported(config, spec, has_chance=num_chance_outcomes > 0)
+    if count is None:
+        return 0 if reason else DEFAULT_LEAVES
+    if count and reason:
         raise ValueError(
-            f"evaluation.play_leaves={config.evaluation.play_leaves} is not supported, because "
-            f"{reason}; set it to 0"
+            f"evaluation.play_leaves={count} is not supported, because {reason}; set it to 0"
         )
+    return count
+
+
+def play_search(config: Config, spec: EnvSpec, model: SearchModel, num_leaves: int) -> PlaySearch:
+    """Returns a search with the weights of `model`, whose batch has room for `num_leaves`."""
     assert isinstance(model, LocalModel | NetworkRulesModel)
     furthest = max(map(abs, spec.return_bounds or [math.inf]))
     is_bounded = 0.0 < furthest < math.inf
@@ -45,12 +53,16 @@ def play_search(
         pb_c_init=EXPLORATION,
         first_play_urgency="parent",
     )
+    has_rules = isinstance(model, NetworkRulesModel)
     leaves = LeafSettings(
-        num_leaves=config.evaluation.play_leaves,
-        proves=isinstance(model, NetworkRulesModel),
+        num_leaves=num_leaves,
+        proves=has_rules,
         winning_return=furthest if is_bounded and _bounds_every_position(config) else math.inf,
         prior_temperature=PRIOR_TEMPERATURE,
         backup_sharpness=BACKUP_SHARPNESS / reach,
+        first_play_reduction=FIRST_PLAY_REDUCTION,
+        # A learned model's results for illegal moves are arbitrary, and often look like wins.
+        max_logit_gap=math.inf if has_rules else ILLEGAL_PENALTY / 2,
     )
     return PlaySearch(model, settings, leaves, spec.num_actions)
 
