@@ -13,7 +13,12 @@ from reanalyze.returns import refresh_returns
 
 
 class PoolRefresher:
-    """Makes the targets of an `ImaginedPool`, which divides the leases by the model's trust."""
+    """Makes the targets of an `ImaginedPool`, which divides the leases by the model's trust.
+
+    Args:
+        has_learned_states: Whether the model is of a `LearnedStateNetwork`. Its imagined states
+            cannot be stored, so it searches the positions of stored episodes instead.
+    """
 
     def __init__(
         self,
@@ -23,11 +28,14 @@ class PoolRefresher:
         targets: TargetsConfig,
         idle_reward: float | None = None,
         graph: GraphConfig | None = None,
+        *,
+        has_learned_states: bool = False,
     ) -> None:
         self.model = model
         self.imagination = Imagination(model, search, config)
         self._config = config
         self._targets = targets
+        self._search_of_returns = search if has_learned_states else None
         self._packed = None
         if config.graph_simulations and isinstance(model, LearnedModel):
             self._packed = PackedModel(model, idle_reward, graph)
@@ -37,7 +45,9 @@ class PoolRefresher:
         model = self.model
         if isinstance(positions, RootPositions) and positions.moves is not None:
             assert isinstance(model, LearnedModel)
-            records = refresh_returns(model, positions, self._config, self._targets)
+            records = refresh_returns(
+                model, positions, self._config, self._targets, self._search_of_returns
+            )
         elif self._packed is not None and self._packed.is_trusted:
             records = search_graphs(self._packed, positions, self._config)
         else:

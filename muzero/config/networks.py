@@ -113,6 +113,11 @@ class NetworkConfig:
         return layout is not None and layout.num_players == 1
 
     @property
+    def num_latent_steps(self) -> int:
+        """Steps for which a layout's network unrolls learned states, or 0 if it has none."""
+        return int(getattr(self, "latent_steps", 0))
+
+    @property
     def has_action_values(self) -> bool:
         """Whether the model is an ensemble of action values, which `resnet` does not offer."""
         return isinstance(self, MLPConfig | CustomNetworkConfig) and self.action_values
@@ -276,6 +281,9 @@ class SpritesConfig(NetworkConfig):
     """Width of the layers after the sum."""
     advantage_rank: int = limited(6, AT_LEAST_1)
     """Factors that the advantages of all actions share, since actions combine a few buttons."""
+    latent_steps: int = limited(0, Range(0, 16))
+    """Above 0, the transition works on a learned state, and training unrolls it for this many
+    steps. Self-play and reanalyze then search it. With 0, it predicts how each sprite moves."""
     reward_unit: float = limited(0.25, POSITIVE)
     """The reward that an output of 1 of the transition stands for."""
     brightness_unit: float = limited(0.05, POSITIVE)

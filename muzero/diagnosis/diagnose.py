@@ -102,7 +102,7 @@ def diagnose(
         trained_edges *= 2  # each step of the environment is two edges of the tree
         chance = chance_statistics(network, data) if is_learned else None
     exact = None
-    if is_learned and isinstance(network, ChangesNetwork):
+    if is_learned and isinstance(network, ChangesNetwork) and not config.network.num_latent_steps:
         exact = exact_states(network, data)
 
     scores = []

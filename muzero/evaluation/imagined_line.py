@@ -19,8 +19,10 @@ GAP = 6
 
 
 def imagining_model(model: object) -> LocalModel | None:
-    """Returns a search model if it predicts the states of a single-player layout."""
-    return model if isinstance(model, LocalModel) and model.spec.entities is not None else None
+    """Returns a search model if it predicts the observed states of a single-player layout."""
+    if not isinstance(model, LocalModel) or model.spec.entities is None:
+        return None
+    return None if model.has_learned_states else model
 
 
 def imagine_line(model: LocalModel, frame: npt.NDArray[Any], actions: Sequence[int]) -> FloatArray:

@@ -24,6 +24,7 @@ from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
+from muzero.network.changes.learned_states import LearnedStateNetwork
 from muzero.network.changes.scalar import ScalarNetwork, trust_of
 
 _logger = logging.getLogger(__name__)
@@ -74,6 +75,8 @@ class LocalModel(NetworkModel):
         self.version = version
         self.trust = trust_of(network.state_dict()) if isinstance(network, ScalarNetwork) else None
         """The `model_weight` of a `ScalarNetwork`."""
+        self.has_learned_states = isinstance(network, LearnedStateNetwork)
+        """Whether its layout's states are learned, so that they cannot be drawn."""
         self.device = torch.device(device)
         self.evaluator = make_evaluator(
             network,

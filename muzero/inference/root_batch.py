@@ -29,6 +29,7 @@ class RootBatch:
         ranked = np.argsort(np.where(legal, -scores, np.inf), axis=1, kind="stable")[:, :count]
         rows, ranks = np.nonzero(np.take_along_axis(legal, ranked, 1))
         nodes = ranks + 1
+        self.num_edges = len(rows)
         self._model = model
         self._edges = np.array(
             [rows, np.full_like(rows, ROOT_INDEX), ranked[rows, ranks], nodes], np.int32

@@ -29,9 +29,12 @@ def imagined_dtype(entities: Layout, num_actions: int) -> np.dtype[np.void]:
             ("policy", np.float32, (num_actions,)),
             ("value", np.float32),
             ("weight", np.float32),  # 1, or 0 where the pool is still empty
-            ("is_real", np.float32),  # 1 if the next two are known
+            ("is_real", np.float32),  # 1 if the remaining fields are known
             ("action", np.int32),
             ("action_return", np.float32),
+            ("reward", np.float32),
+            ("continues", np.float32),  # 0 if the action ended the episode
+            ("is_followed", np.float32),  # 1 if the next record is the result of the action
         ],
         align=True,
     )
@@ -51,6 +54,7 @@ class ImaginedPool:
 
     Args:
         per_sample: `k`.
+        window: Consecutive positions that are sampled together. It must divide `k`.
     """
 
     def __init__(
@@ -60,6 +64,7 @@ class ImaginedPool:
         per_sample: int,
         min_trust: float | None = None,
         recent_fraction: float = 0.0,
+        window: int = 1,
     ) -> None:
         self.recent_fraction = recent_fraction
         """See `ReanalyzeConfig.recent_fraction`."""
@@ -67,6 +72,7 @@ class ImaginedPool:
         """That of the weights which made the latest targets."""
         self._records = np.zeros(BATCHES_KEPT * batch_size * per_sample, dtype)
         self._per_sample = per_sample
+        self._window = window
         self._min_trust = min_trust
         self._num_added = 0
         self._credit = 0.0
@@ -85,9 +91,11 @@ class ImaginedPool:
         self._num_added += len(records)
 
     def sample(self, batch_size: int, rng: np.random.Generator) -> Records:
-        """Returns `[B, k]` positions, sampled uniformly with replacement."""
+        """Returns `[B, k]` positions, in windows that are sampled uniformly with replacement."""
         size = min(max(self._num_added, 1), len(self._records))
-        return self._records[rng.integers(size, size=(batch_size, self._per_sample))]
+        starts = rng.integers(size, size=(batch_size, self._per_sample // self._window, 1))
+        index = (starts + np.arange(self._window)) % size
+        return self._records.take(index.reshape(batch_size, self._per_sample))
 
     def state(self) -> tuple[npt.NDArray[np.uint8], dict[str, Any]]:
         """Returns a view of the positions as bytes, and the JSON for `restore`."""

@@ -30,9 +30,11 @@ from muzero.envs.states import State
 from muzero.envs.task.loops import NO_STATE
 from muzero.inference import root_values
 from muzero.inference.entity_models import LearnedModel
+from muzero.inference.local import LocalModel
 from muzero.inference.model_free import ModelFreeEdges
 from muzero.inference.pair import ModelPair
 from muzero.inference.revisits import make_revisit_cost, no_memories
+from muzero.inference.root_batch import RootBatch
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
 
@@ -142,6 +144,9 @@ class MoveSearcher:
             )
         self._reuses = config.reuse_subtree
         self._tries_each_once = config.max_depth == 1 and settings.kind == "gumbel"
+        # The steps of a small latent model take less time than the calls.
+        is_latent = isinstance(model, LocalModel) and model.has_learned_states
+        self._batches_roots = is_latent and settings.kind == "gumbel"
         self._keeps_trees = False
         self.num_simulations_made = 0
         """Simulations run by the last `decide`, including those whose result was ignored."""
@@ -298,7 +303,11 @@ class MoveSearcher:
         if isinstance(self.search, SearchPair):
             first, second = self._counted
             return run_pipelined(self.search.halves, (first, second), root, legal, noise, **options)
-        return run(self.search, self._slots.model, root, legal, noise, **options)
+        model = self._slots.model
+        if isinstance(self.model, LocalModel) and self._batches_roots:
+            model = RootBatch(self.model, self._settings, root, legal, noise)
+            self._counted[0].note(model.num_edges)
+        return run(self.search, model, root, legal, noise, **options)
 
     def _count_roots(self, num_rows: int) -> None:
         """Resets the counts, then counts the root evaluation (one call per half if pipelined)."""

@@ -70,7 +70,9 @@ def _algorithm(config: Config) -> str:
         parts.append("with the rules")
     if config.reanalyze.fresh_fraction > 0.0:
         parts.append("with reanalyze")
-    if config.reanalyze.imagines and config.reanalyze.min_trust == 1.0:
+    if config.network.num_latent_steps:
+        parts.append("with latent dynamics")
+    elif config.reanalyze.imagines and config.reanalyze.min_trust == 1.0:
         parts.append("without search in training (reanalyze.min_trust=1)")
     return ", ".join(parts)
 

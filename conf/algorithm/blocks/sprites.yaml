@@ -18,7 +18,7 @@ learner:
   imagination_weight: 1.0
 
 reanalyze:
-  # Imagined episodes lack new sprites, so only evaluation and play search the model.
+  # Imagined episodes lack new sprites, so reanalyze refreshes stored ones only.
   min_trust: 1.0
   recent_fraction: 0.3
   imagined_per_sample: 24

@@ -13,6 +13,10 @@ IMAGINATION = (
     *("reanalyze.imagined_epsilon", "reanalyze.imagined_revisit_cost", "reanalyze.recent_fraction"),
 )
 """The settings of `reanalyze.positions=imagined`."""
+_OF_OBSERVED_STATES = (
+    *("network.brightness_unit", "network.other_sprites_weight", "reanalyze.horizon"),
+    *("reanalyze.imagined_lambda", "reanalyze.imagined_epsilon", "reanalyze.imagined_revisit_cost"),
+)
 _OF_STORED_TARGETS = (
     *("targets.bootstrap", "targets.correction", "targets.td_step_age", "targets.td_lambda_warmup"),
     *("targets.search_value_age", "targets.imitation_weight", "search.root_value"),
@@ -48,6 +52,27 @@ def problems(config: Config) -> Iterator[Problem]:
             "is 'rules', which a custom layout does not support",
             "set it to learned",
         )
+    if config.network.num_latent_steps:
+        yield from _learned_state_problems(config)
+
+
+def _learned_state_problems(config: Config) -> Iterator[Problem]:
+    steps = config.network.num_latent_steps
+    reanalyze = config.reanalyze
+    if not reanalyze.imagines or reanalyze.min_trust != 1.0:
+        yield Problem(
+            "network.latent_steps",
+            f"is {steps}, so the transition learns only from refreshed returns, which need "
+            "reanalyze with reanalyze.positions=imagined and reanalyze.min_trust=1",
+            "set those, or network.latent_steps=0",
+        )
+    elif reanalyze.imagined_per_sample % (steps + 1):
+        yield Problem(
+            "reanalyze.imagined_per_sample",
+            f"is {reanalyze.imagined_per_sample}, but network.latent_steps={steps} trains on "
+            f"windows of {steps + 1} positions",
+            f"set it to a multiple of {steps + 1}",
+        )
 
 
 def tracking_problems(config: Config) -> Iterator[Problem]:
@@ -72,6 +97,8 @@ def unused(config: Config) -> Unused:
     yield ("network.stem",), "network.transition is changes"
     if config.network.has_entities:
         yield _OF_UNROLLS, "a single-player layout learns from single steps of exact states"
+    if config.network.num_latent_steps:
+        yield _OF_OBSERVED_STATES, "network.latent_steps is above 0"
     if config.reanalyze.imagines:
         yield _OF_STORED_TARGETS, "reanalyze.positions is imagined"
     else:

@@ -103,7 +103,7 @@ def row_features(rows: Tensor, avatars: Tensor) -> Tensor:
     return torch.cat(features).T
 
 
-class SpriteEncoder(nn.Module):
+class SpriteSummary(nn.Module):
     """One MLP for all rows, and a summary of their sum, the avatar and the views."""
 
     background: Tensor
@@ -122,7 +122,6 @@ class SpriteEncoder(nn.Module):
         self.pooled = nn.Linear(num_channels, size)
         self.own = nn.Linear(NUM_OWN_FEATURES + NEAR_SIDE**2 + SCREEN_SIDE**2, size)
         self.previous_action = nn.Embedding(num_actions + 1, size)
-        self.hidden = nn.Linear(size, size)
         self.colour.weight.data *= 0.2
         self.previous_action.weight.data *= 0.02
 
@@ -130,7 +129,7 @@ class SpriteEncoder(nn.Module):
         """Returns the embeddings, which Muon leaves to Adam."""
         return [self.colour, self.previous_action]
 
-    def forward(self, parts: Parts[Tensor], shift: Tensor | None = None) -> Encoding:
+    def encode(self, parts: Parts[Tensor], shift: Tensor | None = None) -> Encoding:
         """Encodes frames. Any `shift` `[B, C + D]` is added to the first layers of both MLPs."""
         packed = PackedRows(parts.rows[..., table.PRESENT])
         raw = packed.pack(parts.rows)
@@ -145,8 +144,11 @@ class SpriteEncoder(nn.Module):
         rows = self.second(rows.relu_()).relu_()
 
         summary = self.pooled(packed.sum(rows).log1p()) + own
-        summary = self.hidden(F.layer_norm(summary, own.shape[1:]).relu())
-        return Encoding(packed, rows, F.layer_norm(summary, own.shape[1:]).relu())
+        return Encoding(packed, rows, F.layer_norm(summary, own.shape[1:]))
+
+    def forward(self, frames: Tensor) -> Tensor:
+        """Returns the layer-normalized summaries `[B, D]` of frames."""
+        return self.encode(table.split_frames(frames)).summary
 
     def _own_features(self, parts: Parts[Tensor]) -> Tensor:
         avatar = parts.rows[:, 0]
@@ -163,3 +165,17 @@ class SpriteEncoder(nn.Module):
             SCREEN_GAIN * (screen - screen.mean(1, keepdim=True)),
         ]
         return torch.cat(features, 1)
+
+
+class SpriteEncoder(SpriteSummary):
+    """Adds a hidden layer to the summary, for linear heads to read."""
+
+    def __init__(self, sprites: Sprites, num_actions: int, num_channels: int, size: int) -> None:
+        super().__init__(sprites, num_actions, num_channels, size)
+        self.hidden = nn.Linear(size, size)
+
+    def encode(self, parts: Parts[Tensor], shift: Tensor | None = None) -> Encoding:
+        """Encodes frames, with the hidden layer's activations as their summary."""
+        packed, rows, summary = super().encode(parts, shift)
+        hidden = F.layer_norm(self.hidden(summary.relu()), summary.shape[1:])
+        return Encoding(packed, rows, hidden.relu())

@@ -44,7 +44,7 @@ class Sprites(Layout):
     model = Model("SpriteNetwork", "sprites")
     defaults = Defaults(
         blocks=("inexact", "sprites"),
-        candidates=(6, 6),
+        candidates=(6, 4),
         refreshing_effort=Effort(0.5, 4.0, 2_100, final_phase=0.08),
         holds_actions=False,
         atari_revisit_cost=0.5,  # frames with velocities and the previous action repeat less often

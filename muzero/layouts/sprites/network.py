@@ -11,10 +11,10 @@ import torch
 from torch import Tensor, nn
 
 from muzero.config.networks import SpritesConfig
-from muzero.layouts.sprites.layers import SpriteEncoder
-from muzero.layouts.sprites.table import split_frames
+from muzero.layouts.sprites.layers import SpriteEncoder, SpriteSummary
 from muzero.layouts.sprites.transition import SpriteTransition
 from muzero.network.base import NetworkSpec
+from muzero.network.changes.learned_states import LatentTransition, LearnedStateNetwork
 from muzero.network.changes.scalar import Prediction, ScalarNetwork
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
@@ -24,22 +24,22 @@ if TYPE_CHECKING:
 
 
 class SpritePrediction(Prediction):
-    """A dueling head on the summary of the sprites."""
+    """A dueling head on the features that `encoder` computes from a state."""
 
     is_dueling = True
 
-    def __init__(self, sprites: Sprites, num_actions: int, config: SpritesConfig) -> None:
+    def __init__(self, encoder: nn.Module, num_actions: int, config: SpritesConfig) -> None:
         super().__init__()
         size = config.head_hidden_size
         self._rank = config.advantage_rank
-        self.encoder = SpriteEncoder(sprites, num_actions, config.num_channels, size)
+        self.encoder = encoder
         self.value_output = zero_init(nn.Linear(size, 1 + self._rank))
         self.advantage = nn.Linear(self._rank, num_actions, bias=False)
         self.logits = zero_init(nn.Linear(size, 2 * num_actions))
 
     def forward(self, state: Tensor) -> tuple[Tensor, Tensor]:
         """Maps states `[B, S]` to values `[B, 1]` and three outputs for each action `[B, A, 3]`."""
-        summary = self.encoder(split_frames(state)).summary
+        summary = self.encoder(state)
         mean, factors = self.value_output(summary).split([1, self._rank], 1)
         policy, legal = self.logits(summary).chunk(2, 1)
         advantage = 0.5 * self.advantage(factors)
@@ -64,14 +64,34 @@ class SpriteNetwork(ScalarNetwork):
         return observation.float()
 
 
-def build(config: SpritesConfig, spec: NetworkSpec, **supports: Support) -> SpriteNetwork:
+def build(config: SpritesConfig, spec: NetworkSpec, **supports: Support) -> ScalarNetwork:
     """Builds the network from its settings."""
     sprites = cast("Sprites", spec.state_layout)
-    arguments = sprites, spec.num_actions, config
-    return SpriteNetwork(
+    size = config.head_hidden_size
+    arguments = sprites, spec.num_actions, config.num_channels, size
+    if config.latent_steps == 0:
+        return SpriteNetwork(
+            spec,
+            reward_support=supports["reward_support"],
+            state_size=sprites.size,
+            prediction=SpritePrediction(SpriteEncoder(*arguments), spec.num_actions, config),
+            transition=SpriteTransition(sprites, spec.num_actions, config),
+        )
+
+    norm = nn.LayerNorm(size, elementwise_affine=False)
+    hidden = nn.Sequential(nn.ReLU(), nn.Linear(size, size), norm, nn.ReLU())
+    return LearnedStateNetwork(
         spec,
         reward_support=supports["reward_support"],
-        state_size=sprites.size,
-        prediction=SpritePrediction(*arguments),
-        transition=SpriteTransition(*arguments),
+        state_size=size,
+        representation=SpriteSummary(*arguments),
+        prediction=SpritePrediction(hidden, spec.num_actions, config),
+        transition=LatentTransition(
+            size,
+            spec.num_actions,
+            reward_unit=config.reward_unit,
+            reward_weight=config.reward_weight,
+            end_weight=config.end_weight,
+        ),
+        num_unroll_steps=config.latent_steps,
     )

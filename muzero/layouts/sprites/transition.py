@@ -70,7 +70,7 @@ class SpriteTransition(nn.Module):
     def forward(self, state: Tensor, player: Tensor | None, action: Tensor) -> Motion:
         """Predicts the results of the actions `[B]` in the states `[B, S]`."""
         parts = split_frames(state)
-        packed, rows, summary = self.encoder(parts, self.action(action))
+        packed, rows, summary = self.encoder.encode(parts, self.action(action))
         avatar, near, reward, continues = self.summary_output(summary).float().split(self._sizes, 1)
         outputs = torch.cat(
             [avatar[:, None], packed.unpack(self.row_output(rows).float())[:, 1:]], 1

@@ -14,6 +14,7 @@ from muzero.learner.losses.action_gradient import ActionGradient
 from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.learner.losses.afterstates import AfterstateObjective
 from muzero.learner.losses.changes.categorical import CategoricalObjective
+from muzero.learner.losses.changes.learned_states import LearnedStateObjective
 from muzero.learner.losses.changes.scalar import ScalarObjective
 from muzero.learner.losses.contrast import Contrast
 from muzero.learner.losses.latent import Consistency, LatentPrediction
@@ -25,6 +26,7 @@ from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
 from muzero.network.changes.categorical import CategoricalNetwork
+from muzero.network.changes.learned_states import LearnedStateNetwork
 from muzero.network.changes.scalar import ScalarNetwork
 from muzero.network.seats import SeatNetwork
 
@@ -36,6 +38,7 @@ OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (BoardModel, False): BoardObjective,
     (CategoricalNetwork, False): CategoricalObjective,
     (ScalarNetwork, False): ScalarObjective,
+    (LearnedStateNetwork, False): LearnedStateObjective,
     (ActionValueNetwork, False): ActionValueObjective,
     (SeatNetwork, False): SeatObjective,
 }

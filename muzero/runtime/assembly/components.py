@@ -210,6 +210,7 @@ class Builder:
             searcher = self.searcher(num_games, settings)
         else:
             searcher = model, self.search(num_games, settings, trains=True)
+        may_skip_model = config.reanalyze.imagines and not config.network.num_latent_steps
         return SelfPlay(
             make_env(config.env, num_games),
             *searcher,
@@ -227,7 +228,7 @@ class Builder:
             idle_reward=config.search.idle_reward,
             check_observation=self._conversion_check(),
             keeps_best_episode=config.network.has_entities,
-            min_trust=config.reanalyze.min_trust if config.reanalyze.imagines else None,
+            min_trust=config.reanalyze.min_trust if may_skip_model else None,
             max_policy_actions=config.replay.max_policy_actions,
             assumes_no_chance=saved_interface(config.env).get(NO_CHANCE),
             graph=config.graph,
@@ -258,8 +259,11 @@ class Builder:
     ) -> tuple[SearchModel | ModelPair, Search | SearchPair]:
         """Returns the model and search for self-play, or pairs of them if it is pipelined."""
         if not self.config.search.pipelined:
+            rows = num_games
+            if self.spec.entities and self.config.network.num_latent_steps:
+                rows = max(rows, self.spec.entities.batched_roots)
             return (
-                self.model(num_games, settings.num_simulations, settings.max_depth),
+                self.model(rows, settings.num_simulations, settings.max_depth),
                 self.search(num_games, settings, trains=True),
             )
         first = split_rows(num_games)
@@ -305,7 +309,8 @@ class Builder:
 
     def _pool_refresher(self, settings: SearchSettings, model: SearchModel | None) -> PoolRefresher:
         config = self.config.reanalyze
-        size = -(-config.batch_size // config.horizon)
+        has_learned_states = self.config.network.num_latent_steps > 0
+        size = config.batch_size if has_learned_states else -(-config.batch_size // config.horizon)
         is_broad = settings.num_simulations <= self.spec.num_actions
         if config.max_depth == 1 or (config.max_depth is None and is_broad):
             settings = replace(
@@ -319,7 +324,13 @@ class Builder:
         search = self.search(size, settings)
         idle_reward = self.config.search.idle_reward
         return PoolRefresher(
-            model, search, config, self.config.targets, idle_reward, self.config.graph
+            model,
+            search,
+            config,
+            self.config.targets,
+            idle_reward,
+            self.config.graph,
+            has_learned_states=has_learned_states,
         )
 
     def _imagined_rows(self, num_episodes: int, num_nodes: int) -> int:

@@ -34,6 +34,7 @@ def make_replay(
             per_sample,
             min_trust,
             config.reanalyze.recent_fraction,
+            window=config.network.num_latent_steps + 1,
         )
     return ReplayBuffer(
         spec,

@@ -70,6 +70,9 @@ class Searched(NamedTuple):
     is_real: Tensor
     action: Tensor
     action_return: Tensor
+    reward: Tensor
+    continues: Tensor
+    is_followed: Tensor
 
 
 class Predictions(NamedTuple):
@@ -128,7 +131,7 @@ class ScalarObjective(ChangesObjective):
     def targets(self, inputs: Inputs) -> Inputs:
         """Converts the observations to states, and collects the targets."""
         assert inputs.legal is not None
-        state = self.network.to_state(inputs.observation)
+        state = self._stored_states(inputs.observation)
         if inputs.imagined:
             fields = {name: x.flatten(0, 1).float() for name, x in inputs.imagined.items()}
             searched = Searched(**fields)
@@ -144,11 +147,18 @@ class ScalarObjective(ChangesObjective):
                 is_real=unknown,
                 action=unknown,
                 action_return=unknown,
+                reward=unknown,
+                continues=unknown,
+                is_followed=unknown,
             )
             self._states = state
         self._searched = searched
         self._mean_square.copy_(searched.value.square() @ _normalized(searched.weight))
         return inputs
+
+    def _stored_states(self, observation: Tensor) -> Tensor:
+        """Converts observations to the form in which reanalyze stores positions."""
+        return self.network.to_state(observation)
 
     def unroll(self, inputs: Inputs) -> Predictions:
         """Evaluates all positions, and predicts the results of the real actions."""
@@ -181,15 +191,15 @@ class ScalarObjective(ChangesObjective):
         one_step = self._huber(q_value, returns.real)
         refreshed_fraction = searched.is_real.mean()
         distrust = (1.0 - self.network.model_weight()).clamp(min=LEAST_REAL_WEIGHT)
-        short = _part(one_step, inputs.weight, distrust * (1.0 - refreshed_fraction))
-        long = _part(refreshed, searched.is_real, refreshed_fraction)
+        short = weighted_term(one_step, inputs.weight, distrust * (1.0 - refreshed_fraction))
+        long = weighted_term(refreshed, searched.is_real, refreshed_fraction)
 
         legal = F.binary_cross_entropy_with_logits(real.legal, inputs.legal, reduction="none")
         return {
-            "policy": _part(policy, searched.weight),
-            "value": _part(value, searched.weight),
+            "policy": weighted_term(policy, searched.weight),
+            "value": weighted_term(value, searched.weight),
             "advantage": short._replace(total=short.total + long.total),
-            "frame_legal": _part(legal.mean(1), inputs.weight),
+            "frame_legal": weighted_term(legal.mean(1), inputs.weight),
         }
 
     def _huber(self, value: Tensor, target: Tensor, limit: float = UNITS_PER_VALUE) -> Tensor:
@@ -199,13 +209,16 @@ class ScalarObjective(ChangesObjective):
 
     @torch.no_grad()
     def _one_step_returns(self, change: Any, inputs: Inputs) -> Returns:
-        """Evaluates the real and the predicted results with the target network."""
+        """Evaluates the real and the predicted results."""
         predicted = self.network.transition.outcome(change)
         assert predicted.reward is not None and predicted.continues is not None
         reward = torch.cat([inputs.reward[0], predicted.reward])
         continues = torch.cat([inputs.observation_mask[0], predicted.continues])
-        value = self._target.read(torch.cat([self._real.state, predicted.state])).value[:, 0]
+        value = self._next_values(torch.cat([self._real.state, predicted.state]))
         return Returns(*(reward + self.context.discount * continues * value).chunk(2))
+
+    def _next_values(self, states: Tensor) -> Tensor:
+        return self._target.read(states).value[:, 0]
 
     @torch.no_grad()
     def _update_trust(self, q_value: Tensor, returns: Returns, weight: Tensor) -> None:
@@ -288,6 +301,6 @@ def _normalized(weight: Tensor) -> Tensor:
     return weight / weight.sum().clamp(min=1e-12)
 
 
-def _part(losses: Tensor, weight: Tensor, factor: Tensor | float = 1.0) -> Part:
+def weighted_term(losses: Tensor, weight: Tensor, factor: Tensor | float = 1.0) -> Part:
     """Returns the weighted mean of `losses` as a term."""
     return Part(factor * (losses @ _normalized(weight)), losses.detach(), weight)
