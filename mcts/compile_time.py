@@ -2,6 +2,7 @@
 
 import logging
 import time
+from functools import cache
 from typing import Any
 
 from numba.core import event
@@ -9,12 +10,19 @@ from numba.core import event
 logger = logging.getLogger(__name__)
 
 
+@cache
+def announce_compilation() -> None:
+    """Log that kernels are being compiled, once per process."""
+    logger.info("Compiling kernels. This can take a minute or two; later runs load them from disk")
+
+
 class _Compilations(event.Listener):
     """Follows Numba's compilations, which are nested and never concurrent."""
 
     def __init__(self) -> None:
         self.seconds = 0.0
-        self._depth, self._count, self._start = 0, 0, 0.0
+        self._depth = 0
+        self._start = 0.0
 
     def on_start(self, started: Any) -> None:
         self._depth += 1
@@ -23,9 +31,8 @@ class _Compilations(event.Listener):
         self._start = time.monotonic()
         dispatcher = started.data["dispatcher"]
         if dispatcher.stats.cache_path is not None:
-            self._count += 1
-            name = dispatcher.py_func.__name__.lstrip("_")
-            logger.info("compiling kernel %d, for the cache: %s", self._count, name)
+            announce_compilation()
+            logger.debug("compiling %s", dispatcher.py_func.__name__)
 
     def on_end(self, ended: Any) -> None:
         self._depth -= 1

@@ -15,6 +15,7 @@ from typing import Any
 import numpy as np
 
 from mcts.base import ModelOutput, RootOutput
+from mcts.compile_time import announce_compilation
 from mcts.policies import SearchSettings
 from mcts.search import Search
 from mcts.walk import step_gumbel, step_puct
@@ -31,7 +32,7 @@ def compile_in_background(kind: str) -> threading.Thread | None:
     step: Any = step_gumbel if kind == "gumbel" else step_puct
     if step.signatures or step.stats.cache_path is None or step._cache.has_code():
         return None
-    logger.info("compiling the search kernels in a second process, for the cache")
+    announce_compilation()
     process = subprocess.Popen(
         # Without -P, a user's own mcts.py in the working directory would be imported.
         [sys.executable, "-P", "-m", __name__, kind],

@@ -1,6 +1,7 @@
 """The training display: a live panel on a terminal, or plain lines in a pipe."""
 
 import errno
+import logging
 import time
 from collections.abc import Callable, Mapping
 from datetime import timedelta
@@ -48,15 +49,26 @@ def shared_console() -> Console:
     return _TrainingConsole()
 
 
+class _UnwrappedHandler(RichHandler):
+    """Leaves long lines to the terminal. Rich's line breaks would end up in copied paths."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        try:
+            clock = time.strftime("%H:%M:%S", time.localtime(record.created))
+            prefix = Text.assemble((clock, "log.time"), " ", self.get_level_text(record), " ")
+            message = self.format(record).replace("\n", "\n" + " " * len(prefix))
+            self.console.print(prefix + self.highlighter(message), soft_wrap=True)
+        except Exception:
+            self.handleError(record)
+
+
 def rich_handler(level: int | str = 0) -> RichHandler:
     """Creates the log handler that prints above the live display.
 
     In a Hydra `job_logging` config: `handlers: {console: {():
     muzero.metrics.progress.rich_handler}}`.
     """
-    handler = RichHandler(
-        level, console=shared_console(), show_path=False, omit_repeated_times=False
-    )
+    handler = _UnwrappedHandler(level, console=shared_console())
     handler.addFilter(lambda record: DETAIL.keys().isdisjoint(vars(record)))
     return handler
 

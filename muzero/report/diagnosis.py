@@ -6,6 +6,7 @@ from html import escape
 from pathlib import Path
 
 from muzero.host.durable import replace_file
+from muzero.host.literal import command_line
 from muzero.report import sections
 from muzero.report.results import Table
 
@@ -185,8 +186,8 @@ def diagnosis_html(run_dir: Path) -> str:
         diagnosis = Diagnosis.load(run_dir)
     except (ValueError, TypeError, KeyError):
         # A damaged file must not stop a training run from writing its report.
-        advice = "Run muzero-inspect run=RUN show=model again."
-        return f"<p>{DIAGNOSIS_FILE} cannot be read. {advice}</p>"
+        command = command_line("muzero-inspect", run=run_dir, show="model")
+        return f"<p>{DIAGNOSIS_FILE} cannot be read. Run {escape(command)} again.</p>"
     sentences = [f"Measured at learner step {diagnosis.step:,}.", *diagnosis.verdict]
     return f"<p>{escape(' '.join([*sentences, *diagnosis.notes]))}</p>" + "".join(
         f"<p class=faint>{escape(title)}</p>{sections.table(*table)}"

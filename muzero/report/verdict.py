@@ -5,12 +5,14 @@ Shapes: `n` log records.
 
 import math
 import re
+from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 
 from muzero.config.schema import Config
 from muzero.envs.interface import RANDOM_SCORE, saved_interface
+from muzero.host.literal import command_line
 from muzero.metrics.table import MetricsTable
 from muzero.report.charts import Numbers
 
@@ -67,24 +69,35 @@ def random_score(config: Config) -> Estimate | None:
     return Estimate(*saved) if saved and is_comparable else None
 
 
-def verdict(config: Config, table: MetricsTable, comparison: Comparison | None = None) -> str:
-    """Returns the verdict on a run with these metrics. A comparison overrules its evaluations."""
+def verdict(
+    config: Config,
+    table: MetricsTable,
+    comparison: Comparison | None = None,
+    run_dir: Path | str = "RUN",
+) -> str:
+    """Returns the verdict on a run with these metrics. A comparison overrules its evaluations.
+
+    Args:
+        run_dir: Names the run in the suggested commands.
+    """
+    evaluate = command_line("muzero-evaluate", run=run_dir)
     # With seats, self-play scores can mislead: their mean in a zero-sum game is always 0.
     found = _of_exploitability(table) if config.env.seats else _of_scores(config, table)
     found = found or _of_matches(table, _wrong_model(config, table))
     if found is None:
-        return "The run has no scores, since it was not evaluated. Run muzero-evaluate."
+        return f"The run has no scores, since it was not evaluated. Run `{evaluate}`."
     is_final = comparison is None or not comparison.is_best_better
     if is_final and table.measured("evaluation/losing_lines")[1][-1:].tolist() == [0.0]:
         return f"{found.result} No sequence of moves beats it where perfect play would not lose."
     if found.has_learned is False and not found.evaluations:
-        return f"{found.result} {_advice_without_evaluation(found)}"
+        return f"{found.result} {_advice_without_evaluation(found)} Measure it with `{evaluate}`."
     if comparison is None:
-        return f"{found.result} {_advice(config, found)}"
+        return f"{found.result} {_advice(config, found, run_dir)}"
     if comparison.is_best_better:
         final = found.result.replace("The agent", "The final agent", 1)
         return f"{final} {comparison.text}"
-    return f"{found.result} {comparison.text} {_advice(config, found._replace(evaluations=[]))}"
+    advice = _advice(config, found._replace(evaluations=[]), run_dir)
+    return f"{found.result} {comparison.text} {advice}"
 
 
 def _advice_without_evaluation(found: _Findings) -> str:
@@ -92,16 +105,17 @@ def _advice_without_evaluation(found: _Findings) -> str:
     finding = "Judged by those episodes, it has not clearly learned anything."
     if len(found.late) < 2 or found.late[1].exceeds(found.late[0]):
         finding = "The run was too short for those episodes to show what it has learned."
-    return f"{finding} The final agent may play far better; measure it with muzero-evaluate."
+    return f"{finding} The final agent may play far better."
 
 
-def _advice(config: Config, found: _Findings) -> str:
+def _advice(config: Config, found: _Findings, run_dir: Path | str) -> str:
     """Returns the trend of a run, and what to try next."""
     margin = NOTABLE * abs(found.gain)
     if found.evaluations and max(found.evaluations).exceeds(found.evaluations[-1], margin):
+        evaluate = command_line("muzero-evaluate", run=run_dir, checkpoint="best")
         return (
             "An earlier evaluation was clearly better. Use that agent with checkpoint=best, and "
-            "confirm it with muzero-evaluate."
+            f"confirm it with `{evaluate}`."
         )
     if found.problem:
         return found.problem
@@ -118,10 +132,8 @@ def _advice(config: Config, found: _Findings) -> str:
     level = "It was no longer clearly improving."
     if config.env.seats:  # there is no model to diagnose
         return level
-    return (
-        f"{level} If that is not good enough, muzero-inspect run=RUN show=model looks for the "
-        "weakest part."
-    )
+    inspect = command_line("muzero-inspect", run=run_dir, show="model")
+    return f"{level} If that is not good enough, `{inspect}` looks for the weakest part."
 
 
 def _of_scores(config: Config, table: MetricsTable) -> _Findings | None:

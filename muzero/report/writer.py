@@ -83,7 +83,7 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
     games = games_of(run_dir, int(newest.get("evaluation/learner_step") or 0))
     name = Path(run_dir).absolute()
     config = settings.config if settings else None
-    said = escape(verdict(config, table)) if config else ""
+    said = escape(verdict(config, table, run_dir=name)) if config else ""
     random = random_score(config) if config else None
     level = random.mean if random else None
     body = [

@@ -108,7 +108,8 @@ class Runtime(ABC):
             self._revise_guesses()
         if not stop.requested:
             comparison = run_off(config, self.checkpoints, self.evaluations, self.learner_step)
-            self._log(verdict(config, History.of(self.run_dir).table(), comparison))
+            table = History.of(self.run_dir).table()
+            self._log(verdict(config, table, comparison, self.run_dir))
         return self.evaluations.newest
 
     def __enter__(self) -> Self:

@@ -277,6 +277,15 @@ def test_settings_are_checked(config, message):
         Progress(config, 1, "x", Console(file=io.StringIO()))
 
 
+def test_the_log_does_not_break_long_commands():
+    handler = rich_handler()
+    handler.console = Console(file=io.StringIO(), width=40)
+    command = "muzero-inspect run=runs/[bold]game/2027-01-04_00-00-00_000000 show=model"
+    handler.handle(logging.makeLogRecord({"msg": f"{command}\nnext", "levelname": "INFO"}))
+    first, second = handler.console.file.getvalue().splitlines()
+    assert first.endswith(command) and first.index(command) == second.index("next")
+
+
 def test_the_log_shares_the_console():
     handler = rich_handler()
     assert isinstance(handler, RichHandler)

@@ -46,7 +46,7 @@ def test_rising_run_is_told_to_raise_its_own_budget(setting, limit):
 
 def test_short_run_without_evaluations_is_not_judged_by_its_first_episodes():
     said = judge(np.array([20.0, 20.0, 300.0]))
-    assert "not clearly learned" not in said and said.endswith("with muzero-evaluate.")
+    assert "not clearly learned" not in said and said.endswith("`muzero-evaluate run=RUN`.")
 
 
 def test_level_run_reports_its_last_evaluation():
@@ -113,7 +113,7 @@ def judge_seats(evaluations):
         ((0.2,), "whether it was still improving."),
         ((1.0, 0.5, 0.2), "Train for longer: raise learner.num_steps."),
         ((1.0, 0.21, 0.2), "It was no longer clearly improving."),
-        ((1.0, 0.1, 0.2), "checkpoint=best, and confirm it with muzero-evaluate."),
+        ((1.0, 0.1, 0.2), "confirm it with `muzero-evaluate run=RUN checkpoint=best`."),
     ],
 )
 def test_small_card_game_is_judged_by_its_exploitability(values, ending):
@@ -145,6 +145,12 @@ def test_run_without_evaluation_logs_and_reports_its_verdict(tmp_path, caplog):
     page = (tmp_path / "report.html").read_text(encoding="utf-8")
     assert f"random play {random}." in caplog.text and f"random play {random}." in page
     assert ">random</text>" in page
+
+
+def test_suggested_command_names_the_run():
+    config = compose(["env=gym", "env.id=CartPole-v1"])
+    said = verdict(config, make_table([{"learner_step": 1}]), run_dir="runs/first try")
+    assert said.endswith("Run `muzero-evaluate 'run=runs/first try'`.")
 
 
 def test_agent_far_below_its_own_self_play_is_reported():
