@@ -60,9 +60,12 @@ def check_for_playing(config: Config) -> None:
     """Adapts a run's config for playing instead of training, and validates it.
 
     Reanalyze and the pipelined search are turned off. Playing uses neither, and
-    `search.dynamics=rules`, which supports neither, must work with every run.
+    `search.dynamics=rules`, which supports neither, must work with every run. Learned states
+    rule that out anyway, and their config is valid only with reanalyze.
     """
-    config.reanalyze.fresh_fraction, config.search.pipelined = 0.0, False
+    config.search.pipelined = False
+    if not config.network.num_latent_steps:
+        config.reanalyze.fresh_fraction = 0.0
     check(config)
 
 
