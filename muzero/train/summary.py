@@ -73,7 +73,9 @@ def _algorithm(config: Config) -> str:
     if config.network.num_latent_steps:
         parts.append("with latent dynamics")
     elif config.reanalyze.imagines and config.reanalyze.min_trust == 1.0:
-        parts.append("without search in training (reanalyze.min_trust=1)")
+        has_latent_form = hasattr(config.network, "latent_steps")
+        remedy = "network.latent_steps=3" if has_latent_form else "a lower reanalyze.min_trust"
+        parts.append(f"without search in training ({remedy} adds it)")
     return ", ".join(parts)
 
 

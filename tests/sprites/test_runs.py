@@ -28,27 +28,34 @@ pytestmark = pytest.mark.medium
 SMALL = (*TASK, "debug=smoke", "learner.num_steps=8", "replay.samples_per_insert=1")
 
 
+@pytest.fixture(scope="module", params=[0, 3], ids=["motion", "latent"])
+def latent_steps(request):
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def run(tmp_path_factory):
-    return muzero.train(*SMALL, f"run_dir={tmp_path_factory.mktemp('rain') / 'run'}")
+def run(latent_steps, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("rain") / "run"
+    return muzero.train(*SMALL, f"network.latent_steps={latent_steps}", f"run_dir={folder}")
 
 
-def test_a_resumed_run_equals_an_uninterrupted_one(run, tmp_path):
+def test_a_resumed_run_equals_an_uninterrupted_one(run, latent_steps, tmp_path):
     class Stop(muzero.Callback):
         def on_log(self, step, metrics):
             return False
 
-    stopped = muzero.train(*SMALL, f"run_dir={tmp_path / 'run'}", callbacks=[Stop()])
+    settings = f"network.latent_steps={latent_steps}", f"run_dir={tmp_path / 'run'}"
+    stopped = muzero.train(*SMALL, *settings, callbacks=[Stop()])
     assert stopped.metrics["learner_step"][-1] < 8
     resumed = muzero.train(f"resume={stopped.folder}")
     torch.testing.assert_close(weights(resumed), weights(run), rtol=0, atol=0)
     assert np.nanmax(run.metrics["reanalyze/refreshed_returns"]) > 0
 
 
-def test_a_warm_start_keeps_the_weights_and_the_avatar(run, tmp_path):
+def test_a_warm_start_keeps_the_weights_and_the_avatar(run, latent_steps, tmp_path):
     settings = "learner.learning_rate=1e-9", "env.kwargs.look=no_avatar", "evaluation.games=0"
     warm = muzero.train(*SMALL, *settings, f"init_from={run.folder}", f"run_dir={tmp_path / 'run'}")
-    name = "prediction.encoder.first.weight"
+    name = "representation.first.weight" if latent_steps else "prediction.encoder.first.weight"
     torch.testing.assert_close(weights(warm)[f"network/{name}"], weights(run)[f"average/{name}"])
     assert make_spec(load_config(warm.folder).env).sprites.avatar_colour == 0x00C800
 
@@ -71,6 +78,11 @@ def test_a_budget_that_the_probe_leaves_too_little_of_is_rejected(tmp_path):
 def test_solve_finds_the_catch(run):
     agent = run.agent(overrides=["env.max_episode_steps=18"])
     assert muzero.solve(agent, seconds=20_000, clock=count().__next__).score == 1.0
+
+
+def test_the_evaluation_command_plays_whole_episodes(run, tmp_path):
+    printed = type_command("muzero-evaluate", f"run={run.folder}", "games=2", folder=tmp_path)
+    assert 0.0 <= printed.result["mean"] <= 5.0
 
 
 def test_the_model_is_diagnosed(run, tmp_path):
@@ -96,7 +108,7 @@ def test_an_agent_computes_the_frames_of_training_from_screens(run):
         batched.act([image])
 
 
-def test_the_report_and_the_play_page_draw_boxes_and_paths(run):
+def test_the_report_and_the_play_page_draw_boxes_and_paths(run, latent_steps):
     open_image = pytest.importorskip("PIL.Image").open
     builder = Builder.of(load_config(run.folder))
     analyst = Analyst(builder, TwoCheckpoints(builder))
@@ -106,7 +118,9 @@ def test_the_report_and_the_play_page_draw_boxes_and_paths(run):
     strip = json.loads((run.folder / "evaluation" / "episode.json").read_text())
     for url in (view["picture"], strip["positions"][3]["picture"]):
         image = open_image(io.BytesIO(base64.b64decode(url.partition(",")[2]))).convert("RGB")
-        assert {AVATAR, MOVING, PATH} <= {colour for _, colour in image.getcolors()}
+        colours = {colour for _, colour in image.getcolors()}
+        assert {AVATAR, MOVING} <= colours
+        assert (PATH in colours) == (latent_steps == 0)  # a latent state has no positions
 
 
 @pytest.mark.slow
@@ -128,8 +142,9 @@ def test_an_export_says_how_to_compute_its_inputs(run, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("runtime", ["local", pytest.param("ray", marks=pytest.mark.ray)])
-def test_an_untuned_run_catches_most_drops(runtime, tmp_path):
+def test_an_untuned_run_catches_most_drops(runtime, latent_steps, tmp_path):
     """Random play catches about one of the five."""
     settings = "replay.max_env_steps=8000", "replay.samples_per_insert=2", f"runtime={runtime}"
-    run = muzero.train(*TASK, *settings, f"run_dir={tmp_path / 'run'}")
+    model = f"network.latent_steps={latent_steps}"
+    run = muzero.train(*TASK, *settings, model, f"run_dir={tmp_path / 'run'}")
     assert run.metrics["evaluation/score_mean"][-1] >= 4.0

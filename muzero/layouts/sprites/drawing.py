@@ -17,7 +17,7 @@ RESTING = (140, 140, 140)
 PATH = (255, 255, 0)
 LEGEND = (
     "Boxes: the avatar (magenta), moving sprites (cyan) and those at rest (gray). Yellow dots: "
-    "where the model expects them in the next steps."
+    "where a model of their motion expects them in the next steps."
 )
 
 

@@ -216,10 +216,12 @@ def _settings(command: Command, layout: Layout) -> Settings:
 
 
 def _inherited(config: Config) -> Settings:
-    """Returns the discount of `init_from`, and its widths unless the command has a size."""
+    """Returns the discount and transition of `init_from`, and its widths unless a size is set."""
     if (source := _source(config)) is None:
         return {}
     settings: Settings = {"targets.discount": source.targets.discount}
+    if steps := source.network.num_latent_steps:
+        settings["network.latent_steps"] = steps
     for name in _WIDTHS if config.network.size is None else ():
         if hasattr(source.network, name):
             settings[f"network.{name}"] = getattr(source.network, name)
