@@ -110,6 +110,8 @@ def all_runs(runs: list[Run]) -> str:
     if any(run["task"] in GROUPS["atari_100k"] for run in runs):
         summaries["Atari games"] = atari_rows(runs, "games")
         summaries["Atari ablations"] = atari_rows(runs, "ablation")
+    if any(run["agent"] == "latent_dynamics" for run in runs):
+        summaries["Atari with search in training"] = atari_rows(runs, "search")
     return appendix(runs, summaries)
 
 

@@ -211,7 +211,7 @@ class Agent:
                 one that this method last returned.
             env: For `search.dynamics=rules`, the Gymnasium environment that returned the
                 observation, unless it is from `make_env`. The search steps copies of it.
-            seconds: The time to search for. With `evaluation.play_leaves`, it replaces the number
+            seconds: The time to search for. In the search for play, it replaces the number
                 of simulations, up to 10,000. Other searches also end at their usual number.
 
         Raises:

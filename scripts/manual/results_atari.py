@@ -17,10 +17,11 @@ COMPARED = ("SPR", "MuZero", "EfficientZero")
 
 
 def atari_rows(runs: list[Run], kind: str) -> list[list[str]]:
-    """Returns the table of the `games`, of their `aggregates`, or of the `ablation`."""
+    """Returns the table of the `games`, their `aggregates`, the `ablation` or the `search`."""
     runs = [run for run in runs if run["task"] in GAMES]
     runs = [run for run in runs if run["budget"] == BUDGETS.get(run["agent"], "steps")]
-    return {"games": _games, "aggregates": _aggregates, "ablation": _ablation}[kind](runs)
+    tables = {"games": _games, "aggregates": _aggregates, "ablation": _ablation, "search": _search}
+    return tables[kind](runs)
 
 
 def _by_game(runs: list[Run], agent: str = "muzero", name: str = "score") -> dict[str, list[float]]:
@@ -95,4 +96,22 @@ def _ablation(runs: list[Run]) -> list[list[str]]:
     for game in TUNING_GAMES:
         if any(game in scores for scores in columns.values()):
             rows.append([f"`{game}`", *(_cell(x.get(game, ())) for x in columns.values())])
+    return rows
+
+
+def _search(runs: list[Run]) -> list[list[str]]:
+    """Compares training with and without a search, in the games that have both."""
+    agents = _by_game(runs), _by_game(runs, "latent_dynamics")
+    games = sorted(agents[0].keys() & agents[1].keys())
+    rows = [["Game", "Trainer", "With `network.latent_steps=3`"]]
+    for game in games:
+        name = f"`{game}`" + " (tuning)" * (game in TUNING_GAMES)
+        rows.append([name, *(_cell(scores[game]) for scores in agents)])
+
+    normalised = [
+        [np.array([human_normalised(game, x) for x in scores[game]]) for game in games]
+        for scores in agents
+    ]
+    for name in ("mean", "median"):
+        rows.append([f"Normalized {name}", *(f"{STATISTICS[name](x):z.2f}" for x in normalised)])
     return rows
