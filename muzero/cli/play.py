@@ -51,8 +51,8 @@ class PlayArguments:
     simulations: int | None = None
     """Simulations per move; null uses the run's setting, or up to 800 with `uci`."""
     seconds: float | None = None
-    """Time per move in a board game. With `evaluation.play_leaves`, it replaces the run's number
-    of simulations.
+    """Time per move in a board game. In the search for play, it replaces the run's number of
+    simulations.
     """
     checkpoint: str = "auto"
     """`newest`, `best` (by the evaluations during training), or `auto`: the newest, unless the

@@ -13,7 +13,7 @@ import torch
 from torch import Tensor
 
 from muzero.learner.inputs import Inputs
-from muzero.learner.losses.changes.scalar import ScalarObjective, weighted_term
+from muzero.learner.losses.changes.scalar import Predictions, ScalarObjective, weighted_term
 from muzero.learner.losses.cross_entropy import Part
 from muzero.learner.objective import Loss
 from muzero.network.changes.learned_states import LatentStep, LearnedStateNetwork
@@ -24,12 +24,9 @@ CONSISTENCY_WEIGHT = 1.0
 """Makes that term about as large as the loss of the Q-values."""
 
 
-class Unrolled(NamedTuple):
-    """The fields of `Predictions`, and the steps of the transition, ordered as `[W, K]`."""
+class Windows(NamedTuple):
+    """The steps of the transition along the windows, ordered as `[W, K]`."""
 
-    latents: Tensor
-    reading: Reading
-    change: LatentStep
     states: Tensor
     """`[W * (K + 1), D]` of the windows' positions."""
     steps: LatentStep
@@ -51,7 +48,7 @@ class LearnedStateObjective(ScalarObjective):
     def _stored_states(self, observation: Tensor) -> Tensor:
         return observation.float()
 
-    def unroll(self, inputs: Inputs) -> Unrolled:
+    def unroll(self, inputs: Inputs) -> Predictions:
         """Evaluates all positions, and unrolls the transition along each window."""
         network = self.network
         encoded = network.to_state(self._states)
@@ -65,26 +62,27 @@ class LearnedStateObjective(ScalarObjective):
         steps = LatentStep(*(torch.stack(x, 1).flatten(0, 1) for x in zip(*outputs, strict=True)))
 
         change = network.transition(real, None, inputs.action[0])
-        return Unrolled(
-            real[None], network.read(encoded), change, states, steps, network.read(steps.state)
-        )
+        reading = network.read(encoded)
+        windows = Windows(states, steps, network.read(steps.state))
+        return Predictions(real[None], reading, change, windows)
 
-    def model_terms(self, unrolled: Unrolled, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
+    def model_terms(self, unrolled: Predictions, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
         """Returns the losses of the steps, up to the end of each window's episode or segment."""
         searched = self._searched
+        windows: Windows = unrolled.windows
         has_next = self._windows(searched.is_followed)[:, :-1].cumprod(1)
         # The move that ends an episode has a reward, but no next state.
         is_played = torch.cat([self._windows(searched.is_real)[:, :1], has_next[:, :-1]], 1)
         has_next = has_next.flatten()
 
         real = Outcome(
-            state=self._after(unrolled.states),
+            state=self._after(windows.states),
             reward=self._windows(searched.reward)[:, :-1].flatten(),
             continues=self._windows(searched.continues)[:, :-1].flatten(),
         )
-        losses = self.network.transition.losses(unrolled.steps, real)
+        losses = self.network.transition.losses(windows.steps, real)
         target = Reading(*(self._after(each[len(inputs.weight) :]) for each in unrolled.reading))
-        predicted = unrolled.step_reading
+        predicted = windows.step_reading
         errors = self._huber(predicted.value + predicted.advantage, target.value + target.advantage)
         return {
             "next_frame": weighted_term(losses["next_frame"], has_next),

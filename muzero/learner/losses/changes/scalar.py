@@ -83,6 +83,8 @@ class Predictions(NamedTuple):
     reading: Reading
     """Of the real states, followed by those from reanalyze."""
     change: Any
+    windows: Any = None
+    """Any further steps of the transition, along the positions from reanalyze."""
 
 
 class Returns(NamedTuple):
