@@ -94,6 +94,7 @@ def match(stockfish: SimpleEngine, arguments: argparse.Namespace, rng: random.Ra
     """Plays each opening with both colours, and prints the running totals."""
     stockfish.configure({"UCI_LimitStrength": True, "UCI_Elo": arguments.elo})
     command = [sys.executable, "-m", "muzero.play", f"run={arguments.path}", "uci=true"]
+    command += arguments.set
     totals = Counter(wins=0, draws=0, losses=0, forfeits=0, opponent_forfeits=0)
     distinct = set()
     with SimpleEngine.popen_uci(command, timeout=STARTUP_SECONDS) as agent:
@@ -118,6 +119,7 @@ def main() -> None:
     parser.add_argument(
         "--clock", type=float, nargs=2, default=(10, 0.1), help="seconds, increment"
     )
+    parser.add_argument("--set", nargs="+", default=[], help="overrides for the agent")
     parser.add_argument("--seed", type=int, default=0)
     arguments = parser.parse_args()
     if arguments.mode == "record" and Path(arguments.path).exists():

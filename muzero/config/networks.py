@@ -115,7 +115,7 @@ class NetworkConfig:
     @property
     def num_latent_steps(self) -> int:
         """Steps for which a layout's network unrolls learned states, or 0 if it has none."""
-        return int(getattr(self, "latent_steps", 0))
+        return getattr(self, "latent_steps", 0)
 
     @property
     def has_action_values(self) -> bool:

@@ -136,6 +136,7 @@ def test_selfplay_searches_the_model_in_one_call(builder, network, monkeypatch):
     ("setting", "fix"),
     [
         ("reanalyze.min_trust=0.5", "set those, or network.latent_steps=0"),
+        ("network.latent_steps=-1", "it must be at least 0"),
         ("reanalyze=off", "set those, or network.latent_steps=0"),
         ("reanalyze.imagined_per_sample=10", "set it to a multiple of 4"),
     ],

@@ -52,7 +52,7 @@ def problems(config: Config) -> Iterator[Problem]:
             "is 'rules', which a custom layout does not support",
             "set it to learned",
         )
-    if config.network.num_latent_steps:
+    if config.network.num_latent_steps > 0:
         yield from _learned_state_problems(config)
 
 
