@@ -11,6 +11,7 @@ import sys
 import time
 from collections import Counter
 from pathlib import Path
+from subprocess import PIPE, Popen
 
 import chess
 import zstandard
@@ -40,18 +41,34 @@ def result_of(board: chess.Board) -> str | None:
     return "1/2-1/2" if board.is_fifty_moves() or board.is_repetition() else None
 
 
-def record(stockfish: SimpleEngine, path: Path, games: int, depth: int, rng: random.Random) -> None:
+def record(command: list[str], path: Path, games: int, depth: int, rng: random.Random) -> None:
     """Writes games of Stockfish against itself, compressed with Zstandard."""
-    with zstandard.open(path, "wt") as file:
+    with (
+        Popen(command, stdin=PIPE, stdout=PIPE, text=True, bufsize=1) as stockfish,
+        zstandard.open(path, "wt") as file,
+    ):
         for _ in range(games):
             board = random_opening(rng, rng.randint(1, RECORDED_OPENING))
+            line = " ".join(move.uci() for move in board.move_stack)
             while (result := result_of(board)) is None:
                 if rng.random() < MISTAKE_RATE:
-                    board.push(rng.choice(list(board.legal_moves)))
+                    move = rng.choice(list(board.legal_moves)).uci()
                 else:
-                    board.push(_move(stockfish, board, Limit(depth=depth)))
+                    move = _shallow_move(stockfish, line, depth)
+                board.push_uci(move)
+                line += f" {move}"
             moves = chess.Board().variation_san(board.move_stack)
             file.write(f'[Result "{result}"]\n\n{moves} {result}\n\n')
+
+
+def _shallow_move(engine: "Popen[str]", line: str, depth: int) -> str:
+    """Asks without python-chess, whose event loop takes longer than such a search."""
+    assert engine.stdin and engine.stdout
+    engine.stdin.write(f"position startpos moves {line}\ngo depth {depth}\n")
+    for answer in engine.stdout:
+        if answer.startswith("bestmove"):
+            return answer.split()[1]
+    raise RuntimeError(f"the engine exited after the moves {line}")
 
 
 def _move(engine: SimpleEngine, board: chess.Board, limit: Limit) -> chess.Move:
@@ -125,11 +142,12 @@ def main() -> None:
     if arguments.mode == "record" and Path(arguments.path).exists():
         parser.error(f"{arguments.path} exists; name a new file")
     rng = random.Random(arguments.seed)
-    with SimpleEngine.popen_uci(find_command("uci:stockfish")) as stockfish:
-        if arguments.mode == "record":
-            record(stockfish, Path(arguments.path), arguments.games, arguments.depth, rng)
-        else:
-            match(stockfish, arguments, rng)
+    command = find_command("uci:stockfish")
+    if arguments.mode == "record":
+        record(command, Path(arguments.path), arguments.games, arguments.depth, rng)
+        return
+    with SimpleEngine.popen_uci(command) as stockfish:
+        match(stockfish, arguments, rng)
 
 
 if __name__ == "__main__":
