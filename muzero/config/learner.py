@@ -15,6 +15,11 @@ class LearnerConfig:
     """Samples per learner step."""
     num_unroll_steps: int = limited(5, AT_LEAST_1)
     """Number of steps K that the model is unrolled for."""
+    unroll_fraction: float = limited(1.0, Range(0, 1, low_open=True))
+    """For two players with `network.transition=changes`: the fraction of each batch that is
+    unrolled. The other samples train only the prediction, which is all that a search with the rules
+    uses.
+    """
     optimizer: str = one_of("adam", "adamw", "sgd", "muon", default="adam")
     """`adam`, `adamw`, `sgd` (momentum 0.9) or `muon` (for the weights that decay; AdamW for the
     others).

@@ -225,6 +225,10 @@ class ResNetConfig(NetworkConfig):
     """
     plane_sums: bool = False
     """For the board network: add a learned count of material to the value."""
+    move_head: bool = False
+    """For the board network: score a move by its square and its destination, instead of by a dense
+    head with weights for every action. Needs a game whose moves lead from one square to another.
+    """
     pooled_transition: bool = False
     """For the board network: predict a move's changes from whole groups of pieces, and with exact
     counters. Captures in Go and the moves of chess need it.

@@ -104,4 +104,5 @@ def to_part(
             f"of shape {list(mask.shape)}; both must be {list(shapes[0])} (states) or "
             f"{list(shapes[1])} (transitions)"
         )
-    return Part(term.weighted_sum(loss, mask, inputs, scale), loss.detach(), mask)
+    is_weighted = scale[-len(loss) :] > 0.0
+    return Part(term.weighted_sum(loss, mask, inputs, scale), loss.detach(), mask * is_weighted)

@@ -80,12 +80,14 @@ def to_inputs(
     *,
     with_next_observation: bool,
     mirror: FrameMirror | None = None,
+    num_unrolled: int | None = None,
 ) -> Inputs:
     """Copies a batch to the device, and adds the bootstrap values to its value targets.
 
     Args:
         target: Evaluates the batch's `bootstrap_observation`, if it has one.
         mirror: The replay buffer's frames on the device, if they are kept there.
+        num_unrolled: The number of leading samples that are unrolled; None means all.
 
     Raises:
         ValueError: If the batch lacks next observations, or needs a target network and has none.
@@ -121,7 +123,7 @@ def to_inputs(
                 "the batch needs bootstrap values, but the learner has no target network: "
                 "use the same targets.bootstrap for the replay buffer and the learner"
             )
-        arrays |= bootstrap_arrays(batch, target.chunk_size)
+        arrays |= bootstrap_arrays(batch, target.chunk_size, num_unrolled)
     tensors = to_device(arrays, device, mirror)
     if target is not None:
         target.add_bootstrap_values(tensors)

@@ -204,6 +204,7 @@ class Learner(TrainingStep):
             self.device,
             with_next_observation=self._with_next,
             mirror=self._mirror,
+            num_unrolled=self._objective.num_unrolled(len(batch.slot)),
         )
 
     @explain_out_of_memory(LEARNER_ADVICE)

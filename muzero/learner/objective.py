@@ -116,6 +116,15 @@ class Objective(ABC, Generic[Outputs]):
         """Like `terms`, for losses that supervise the transitions. They are summed last."""
         return {}
 
+    def num_unrolled(self, batch_size: int) -> int:
+        """Returns how many leading samples of a batch are unrolled beyond their root."""
+        return batch_size
+
+    def scale(self, inputs: Inputs) -> Tensor:
+        """Returns the weight `[K+1, B]` of each step and sample in the total of a term."""
+        per_step = step_weights(inputs, self.config.root_loss_weight)
+        return per_step * (inputs.weight / len(inputs.weight))
+
     def loss(self, inputs: Inputs) -> Loss:
         """Unrolls the network, and returns the weighted sum of all terms.
 
@@ -123,8 +132,7 @@ class Objective(ABC, Generic[Outputs]):
         nothing, and the mean is over all samples regardless of their masks.
         """
         unrolled = _map_tensors(self.unroll(inputs), _to_float32)
-        per_step = step_weights(inputs, self.config.root_loss_weight)
-        scale = per_step * (inputs.weight / len(inputs.weight))
+        scale = self.scale(inputs)
         parts, weights = self.terms(unrolled, inputs, scale), dict(self._weights)
         metrics: dict[str, Tensor] = {}
         for name, loss in self._auxiliary.items():

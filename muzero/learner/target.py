@@ -82,14 +82,22 @@ class TargetNetwork:
         return self.network.value_support.decode(logits)
 
 
-def bootstrap_arrays(batch: Batch, chunk_size: int | None) -> dict[str, Any]:
+def bootstrap_arrays(
+    batch: Batch, chunk_size: int | None, num_unrolled: int | None = None
+) -> dict[str, Any]:
     """Returns the bootstrap observations in use, their discounts and their indices in `[K+1, B]`.
 
     They are padded to a multiple of `chunk_size` with a discount of 0. If no target bootstraps, the
     result is empty.
+
+    Args:
+        num_unrolled: Only this many leading samples need values after the root; None means all.
     """
     assert batch.bootstrap_observation is not None and batch.bootstrap_discount is not None
-    discounts = batch.bootstrap_discount.swapaxes(0, 1).ravel()
+    discounts = batch.bootstrap_discount.swapaxes(0, 1).copy()
+    if num_unrolled is not None:
+        discounts[1:, num_unrolled:] = 0.0
+    discounts = discounts.ravel()
     index = np.flatnonzero(discounts)
     if len(index) == 0:
         return {}

@@ -53,6 +53,7 @@ _BOARD_ONLY = (
     "evaluation.exhaustive",
     "evaluation.max_opening_moves",
     "evaluation.min_distinct_games",
+    "learner.unroll_fraction",
 )
 
 

@@ -17,6 +17,7 @@ _READ_WITH = {
     ("learner.chance_loss_weight",): ("codes", "mlp frames"),
     ("network.global_pooling",): ("mlp", "changes"),
     ("network.pooled_legality", "network.pooled_transition", "network.plane_sums"): ("changes",),
+    ("network.move_head", "learner.unroll_fraction"): ("changes",),
     ("learner.legal_loss_weight", "learner.decay_transition"): ("changes",),
 }
 """The transitions, backbones or pairs of them that use each setting."""

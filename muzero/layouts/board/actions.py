@@ -54,7 +54,7 @@ class ActionSlots(nn.Module):
     """
 
     slots: Tensor
-    """`[2, A M]` the index of each action's output among those of all anchors."""
+    """`[2, A M]`, or `[1, A M]` for both players: the index of each action's output."""
     anchors: Tensor | None
     """`[U]` squares, or `N + 1` plus the plane of a piece. None computes all `[N, K]` outputs."""
     anchor_options: Tensor | None
@@ -79,12 +79,12 @@ class ActionSlots(nn.Module):
             tables |= {"slots": packed, "anchors": anchors, "anchor_options": options}
         for name, table in tables.items():
             self.register_buffer(name, None if table is None else torch.tensor(table), False)
-        self.slots = self.slots.flatten(1)
+        self.slots = self.slots[: 1 if self.slots[0].equal(self.slots[1]) else 2].flatten(1)
 
     def locate(self, position: Tensor, player: Tensor) -> Tensor:
         """Returns the index `[B, A M]` of each action's output."""
         if self.squares.conditions is None:
-            return self.slots.index_select(0, player)
+            return of_players(self.slots, player)
         squares = _selected(position, self.squares.squares[player], self.squares.conditions)
         return squares[..., 0] * self._count + self.options[player]
 
@@ -132,6 +132,11 @@ class ActionSlots(nn.Module):
             shifts = offset.gather(1, options.expand(offset.shape[0], -1)).view(outputs.shape)
             outputs = torch.addcmul(outputs, shifts, local[..., -1:].detach())
         return outputs.flatten(1)
+
+
+def of_players(table: Tensor, player: Tensor) -> Tensor:
+    """Returns each player's row of `table`. A single row serves both, and is not copied."""
+    return table.expand(player.shape[0], -1) if len(table) == 1 else table.index_select(0, player)
 
 
 def gather_squares(x: Tensor, index: Tensor) -> Tensor:

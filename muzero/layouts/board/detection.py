@@ -27,6 +27,7 @@ from muzero.layouts.arrays import MAX_FLAT_SIDE, MIN_SIDE, arrays_of
 from muzero.layouts.base import Match
 from muzero.layouts.board import action_layouts
 from muzero.layouts.board.action_layouts import ActionLayout, Moves
+from muzero.layouts.board.destinations import find_destinations
 from muzero.layouts.board.effects import Changes, Observed, observed_layout
 from muzero.layouts.board.known_games import known_board
 from muzero.layouts.board.planes import (
@@ -114,6 +115,7 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
         view = handover = find_opposite(planes, boards, games)
     board = _board(kind, planes, view, handover, layout)
     board = replace(board, counter_steps=_counter_steps(planes, view, handover, games))
+    board = _with_destinations(board, sample, planes, view, handover)
     if num_frames > 1:
         board = replace(board, counts_passes=True, pays_only_at_end=_pays_only_at_end(config))
     board = replace(
@@ -324,11 +326,30 @@ def _changes_regions(
     return bool(changed.any() and (changed == moves.changed[:, second][is_pair]).all())
 
 
+def _with_destinations(
+    board: Board, sample: Sample, planes: Planes, view: Mirror, handover: Mirror
+) -> Board:
+    """Adds the destinations of moves, if they have any."""
+
+    def find(games: Games) -> IndexArray | None:
+        return find_destinations(board, _moves(_in_view(planes, view, games), handover, games))
+
+    if find(sample.games) is None:
+        return board
+    # The longest moves matter most, and random games hardly play them.
+    return replace(board, destinations=find(with_rare_actions(sample.env, sample.games)))
+
+
 def _counter_steps(planes: Planes, view: Mirror, handover: Mirror, games: Games) -> np.ndarray:
     """Finds the counters in the mover's view, in which the transition predicts them."""
-    boards = planes.read(games.frames)
-    boards = np.where(games.players[:, None, None] == 1, view.apply(boards), boards)
+    boards = _in_view(planes, view, games)
     return find_counter_steps(boards[games.continued], _results(boards, handover, games))
+
+
+def _in_view(planes: Planes, view: Mirror, games: Games) -> FloatArray:
+    """Returns the boards `[T, P, N]` as the network sees them."""
+    boards = planes.read(games.frames)
+    return np.where(games.players[:, None, None] == 1, view.apply(boards), boards)
 
 
 def _board(

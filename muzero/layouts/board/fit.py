@@ -29,6 +29,8 @@ FIRST_SEARCHES: Settings = {
 }
 MANY_PLANES = 12
 """The plain transition passes too few features to tell this many kinds of pieces apart."""
+UNROLLED_WITH_RULES = 0.125
+"""Above 0, since such an agent can still be exported, or loaded with `search.dynamics=learned`."""
 _POOLING = ("global_pooling", "pooled_legality", "plane_sums")
 _WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", *_POOLING)
 
@@ -84,6 +86,18 @@ def fit_transition(command: Command, task: TaskDescription, board: Board) -> Com
     return command.choose({"network.pooled_transition": True}, reason) if reason else command
 
 
+def fit_move_head(command: Command, board: Board) -> Command:
+    """Selects the move head for moves between two squares, unless `init_from` has a dense head."""
+    if not board.has_network(command.config.network):
+        return command
+    is_chosen = board.destinations is not None
+    reason = "moves lead from one square to another"
+    if (source := source_config(command.composed)) is not None:
+        is_chosen = getattr(source.network, "move_head", False)
+        reason = "init_from has it"
+    return command.choose({"network.move_head": True}, reason) if is_chosen else command
+
+
 def _num_piece_planes(board: Board) -> int:
     """Returns the number of planes, without the steps of scores and reserves."""
     is_number = (board.entries[0] == board.entries[0, :, :1]).all(1)
@@ -94,6 +108,10 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     """Adds the optimizer, the loss weights and the returns."""
     command = command.choose(block("board_training"), "they suit the board network")
     command = fit_optimizer(fit_returns(command, task))
+    # In self-play, unrolled steps also double the use of each game, which is worth their time.
+    if command.config.search.dynamics == "rules" and command.config.data.offline:
+        reason = "the search does not use the learned transition, and the games are recorded"
+        command = command.choose({"learner.unroll_fraction": UNROLLED_WITH_RULES}, reason)
     if task.has_chance:
         # Chance decides the legal moves, and the model's search stops before it needs them.
         return command.choose({"learner.legal_loss_weight": 0.5}, "the game has chance")

@@ -87,6 +87,8 @@ class Board(Layout):
     """`[M]` planes. An action is then played on the one of its squares that its plane marks."""
     pools_numbers: bool = False
     """Whether the network treats a score or a reserve as one number, although it fills a plane."""
+    destinations: IndexArray | None = None
+    """`[2, A]` the second square of each action, like `squares`. None if moves have none."""
 
     @property
     def is_number(self) -> npt.NDArray[np.bool_]:
@@ -103,6 +105,11 @@ class Board(Layout):
     def num_square_options(self) -> int:
         """The number of options that are played on a square."""
         return int(self.options[self.squares[..., 0] < self.height * self.width].max()) + 1
+
+    @property
+    def num_unplaced_actions(self) -> int:
+        """The number of actions without a square."""
+        return int((self.squares[0, :, 0] == self.num_cells).sum())
 
     @property
     def num_cells(self) -> int:
@@ -140,11 +147,13 @@ class Board(Layout):
 
     @classmethod
     def fit(cls, command: Command, task: TaskDescription) -> Command:
-        """Adds the network and its transition."""
-        from muzero.layouts.board.fit import fit_network, fit_transition
+        """Adds the network, its transition and its policy head."""
+        from muzero.layouts.board.fit import fit_move_head, fit_network, fit_transition
 
         command = fit_network(command)
-        return fit_transition(command, task, task.found) if isinstance(task.found, cls) else command
+        if not isinstance(task.found, cls):
+            return command
+        return fit_move_head(fit_transition(command, task, task.found), task.found)
 
     @classmethod
     def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
@@ -192,7 +201,13 @@ class Board(Layout):
             "network.downsample=1": config.downsample == 1,
             "env.num_stacked_frames=1 or 2": spec.num_stacked_frames <= 2 or counts_passes,
         }
-        return unmet(config, spec, own)
+        yield from unmet(config, spec, own)
+        board = spec.state_layout
+        if config.move_head and isinstance(board, cls) and board.destinations is None:
+            yield (
+                "network.move_head is true, but the moves of this game were not seen to lead from "
+                "one square to another; set it to false"
+            )
 
     def build(self, config: Any, spec: NetworkSpec, **supports: Support) -> MuZeroNetwork:
         """Builds the network from its settings."""

@@ -7,7 +7,7 @@ A position is `[B, N, P]` in the mover's view, and `player` is `[B]` (int64).
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 import torch
 from torch import Tensor, nn
@@ -15,6 +15,7 @@ from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
 from muzero.layouts.board.actions import ActionSlots
+from muzero.layouts.board.move_head import MoveHead
 from muzero.layouts.board.pooled_transition import PooledTransition
 from muzero.layouts.board.transition import ChangeTransition
 from muzero.layouts.board.view import BoardView
@@ -94,11 +95,29 @@ class PlaneSums(nn.Module):
         return (lead * self.weight).sum(1, keepdim=True) * self.slopes
 
 
+class Encoding(NamedTuple):
+    """Positions with the outputs of the tower, from which the logits of actions are computed."""
+
+    position: Tensor
+    player: Tensor
+    features: Tensor
+    """`[B, N, C]`."""
+    largest: Tensor
+    """`[B, C]` the maximum of each channel."""
+    dense_policy: Tensor
+    """`[B, A]`. With a move head, only the actions without a square have these outputs."""
+    dense_legal: Tensor
+    value: Tensor
+    """Logits, like `reward` and `end`; see `Reading`."""
+    reward: Tensor
+    end: Tensor
+
+
 class BoardNetwork(CategoricalNetwork):
     """A residual tower on the planes of a board.
 
     Policy and legal moves add a term from each action's square, whose weights all squares share, to
-    a dense head.
+    a dense head or a `MoveHead`.
 
     With stacked frames, a position has two more planes: the squares that the last move changed, and
     whether the same player made it. In a game with passes, a third counts the consecutive ones.
@@ -119,6 +138,7 @@ class BoardNetwork(CategoricalNetwork):
         pooled_legality: bool = False,
         pooled_transition: bool = False,
         plane_sums: bool = False,
+        move_head: bool = False,
     ) -> None:
         board = cast("Board", spec.state_layout)
         channels = towers.num_channels
@@ -138,7 +158,8 @@ class BoardNetwork(CategoricalNetwork):
         )
         self._board = board.height, board.width
         self._scalars = value_support.size, reward_support.size, 1
-        self._parts = spec.num_actions, spec.num_actions, sum(self._scalars)
+        num_dense = board.num_unplaced_actions if move_head else spec.num_actions
+        self._parts = num_dense, num_dense, sum(self._scalars)
         planes = replace(
             spec, observation_shape=(num_planes + 2, *self._board), num_stacked_frames=1
         )
@@ -163,6 +184,8 @@ class BoardNetwork(CategoricalNetwork):
         if pooled_legality:
             self.legal_anywhere = zero_init(nn.Linear(channels, board.num_square_options))
         self.sums = PlaneSums(board, value_support.size) if plane_sums else None
+        self.policy_moves = MoveHead(board, channels) if move_head else None
+        self.legal_moves = MoveHead(board, channels) if move_head else None
 
     @property
     def feature_shape(self) -> tuple[int, ...]:
@@ -185,26 +208,62 @@ class BoardNetwork(CategoricalNetwork):
 
     def read(self, position: Tensor, player: Tensor) -> Reading:
         """Evaluates positions."""
+        seen = self.encode(position, player)
+        policy = self.policy_logits(seen)
+        legal = self._legal_logits(seen)
+        return Reading(policy, legal, seen.value, seen.reward, seen.end, seen.features)
+
+    def evaluate(self, position: Tensor, player: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns the policy and value logits, without predicting the legal moves."""
+        seen = self.encode(position, player)
+        return self.policy_logits(seen), seen.value
+
+    def tower_inputs(self, position: Tensor, player: Tensor) -> Tensor:
+        """Returns `[B, P + 2, H, W]`."""
         side = player.to(position.dtype)[:, None, None].expand(-1, position.shape[1], 1)
         # The plane of ones tells empty squares from the padding.
         planes = torch.cat((position, side, torch.ones_like(side)), 2) * self.gains
-        features, dense = self.tower(to_image(planes, self._board))
+        return to_image(planes, self._board)
+
+    def encode(self, position: Tensor, player: Tensor) -> Encoding:
+        """Computes everything whose size does not depend on the number of actions."""
+        features, dense = self.tower(self.tower_inputs(position, player))
         largest = features.amax(1)
         if self.pooled is None:
             overall = SQUARE_GAIN / 4 * self.anywhere(largest)
         else:
             pooled = torch.cat((largest, MEAN_GAIN * features.mean(1)), 1)
-            overall, dense = POOLED_GAIN * self.anywhere(self.pooled(pooled)), DENSE_GAIN * dense
+            overall = POOLED_GAIN * self.anywhere(self.pooled(pooled))
+            dense = DENSE_GAIN * dense
         policy, legal, scalars = dense.split(self._parts, 1)
 
-        places = features, position, self.slots.locate(position, player)
-        allowed = None if self.legal_anywhere is None else self.legal_anywhere(largest)
-        policy = policy.add(self.slots(self.policy_square, *places), alpha=SQUARE_GAIN)
-        legal = legal.add(self.slots(self.legal_square, *places, allowed), alpha=SQUARE_GAIN)
         value, reward, end = (scalars + overall).split(self._scalars, 1)
         if self.sums is not None:
             value = value + self.sums(position)
-        return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0], features)
+        end = RULE_GAIN * end[:, 0]
+        return Encoding(position, player, features, largest, policy, legal, value, reward, end)
+
+    def policy_logits(self, seen: Encoding) -> Tensor:
+        """Returns `[B, A]`."""
+        return self._logits(seen, seen.dense_policy, self.policy_square, self.policy_moves)
+
+    def _legal_logits(self, seen: Encoding) -> Tensor:
+        allowed = None if self.legal_anywhere is None else self.legal_anywhere(seen.largest)
+        logits = self._logits(seen, seen.dense_legal, self.legal_square, self.legal_moves, allowed)
+        return RULE_GAIN * logits
+
+    def _logits(
+        self,
+        seen: Encoding,
+        dense: Tensor,
+        by_square: nn.Linear,
+        by_move: MoveHead | None,
+        offset: Tensor | None = None,
+    ) -> Tensor:
+        slots = self.slots.locate(seen.position, seen.player)
+        local = self.slots(by_square, seen.features, seen.position, slots, offset)
+        others = dense if by_move is None else by_move(seen.features, seen.player, dense)
+        return others.add(local, alpha=SQUARE_GAIN)
 
     def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
         """Returns the game's own planes, in the other player's view where `passes` is 1."""
@@ -239,5 +298,6 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> Board
         pooled_legality=config.pooled_legality,
         pooled_transition=config.pooled_transition,
         plane_sums=config.plane_sums,
+        move_head=config.move_head,
         **supports,
     )

@@ -5,6 +5,7 @@ is `[B, N, P]`, and `player` is `[B]` (int64).
 """
 
 from abc import abstractmethod
+from functools import partial
 from typing import NamedTuple
 
 import torch
@@ -122,8 +123,13 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
         """Returns policy and value logits. Equal logits give the value 0."""
         node = self.unpack(latent)
-        reading = self.read(node.state, node.player)
-        return reading.policy, reading.value * (_phase(latent) < PAST_THE_END)[:, None]
+        policy, value = self.evaluate(node.state, node.player)
+        return policy, value * (_phase(latent) < PAST_THE_END)[:, None]
+
+    def evaluate(self, position: Tensor, player: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns the policy and value logits of `read`. A subclass may skip its other work."""
+        reading = self.read(position, player)
+        return reading.policy, reading.value
 
     def unpack(self, latent: Tensor) -> Node[Tensor]:
         """Returns the positions and players."""
@@ -157,46 +163,62 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         """Predicts the positions along the actions `[K, B]`, and evaluates them all at once.
 
         Args:
-            stays: `[K, B]` 1 where the same player really moved again, 0 where the other one did,
-                and -1 where the prediction decides, as it does by default.
+            action: If it has fewer than `B` columns, only the first samples are unrolled. The
+                outputs of the others are 0 after the root, and the prediction leaves them out.
+            stays: Like `action`: 1 where the same player really moved again, 0 where the other one
+                did, and -1 where the prediction decides, as it does by default.
 
         Returns:
             The usual outputs, the reading of the `K + 1` steps with a leading axis for them, and
                 the transition's prediction of the first move.
         """
         positions, players = ([each] for each in self.observe(observation))
+        position = positions[0][: action.shape[1]]
+        player = players[0][: action.shape[1]]
         changes = []
         for step, played in enumerate(action):
-            change = self.transition(positions[-1], players[-1], played)
+            change = self.transition(position, player, played)
             outcome = self.transition.outcome(change._replace(position=change.position.float()))
             if stays is not None and not self.has_chance:
                 same = torch.where(stays[step] < 0.0, change.turn, stays[step]) > 0.0
                 outcome = outcome._replace(stays=same)
-            position, player = self.after(positions[-1], outcome, players[-1])
+            position, player = self.after(position, outcome, player)
             changes.append(change)
             positions.append(position)
             players.append(player)
 
         position = torch.cat(positions)
         player = torch.cat(players)
-        steps = len(positions), len(observation)
+        by_step = partial(_by_step, num_steps=len(action), batch_size=len(observation))
         read = self.read(position, player)
-        reading = Reading(*(each.unflatten(0, steps) for each in read if each is not None))
+        reading = Reading(*(by_step(each) for each in read if each is not None))
         turns = torch.stack([change.turn for change in changes])
+        left_out = len(observation) - action.shape[1]
         if stays is not None and self.has_chance and self.spec.has_turn_head:
             # The true turn would reveal the outcome, so the value changes its sign instead.
             differs = ((stays >= 0.0) & ((stays > 0.0) != (turns > 0.0))).cumsum(0) % 2
-            is_opposite = F.pad(differs, (0, 0, 1, 0))[..., None] == 1
+            is_opposite = F.pad(differs, (0, left_out, 1, 0))[..., None] == 1
             value = torch.where(is_opposite, reading.value.flip(2), reading.value)
             reading = reading._replace(value=value)
         unrolled = Unrolled(
-            _packed(position, player, torch.zeros_like(player)).unflatten(0, steps),
+            by_step(_packed(position, player, torch.zeros_like(player))),
             reading.policy,
             reading.value,
             reading.reward[1:],
-            turns if self.spec.has_turn_head else None,
+            F.pad(turns, (0, left_out)) if self.spec.has_turn_head else None,
         )
         return unrolled, reading, changes[0]
+
+
+def _by_step(x: Tensor, num_steps: int, batch_size: int) -> Tensor:
+    """Reshapes the roots and the unrolled positions to `[K + 1, B, ...]`, padded with 0."""
+    if len(x) == (num_steps + 1) * batch_size:
+        return x.unflatten(0, (num_steps + 1, batch_size))
+    roots, later = x.split((batch_size, len(x) - batch_size))
+    parts = [roots]
+    for step in later.chunk(num_steps):
+        parts += [step, x.new_zeros(()).expand(batch_size - len(step), *x.shape[1:])]
+    return torch.cat(parts).unflatten(0, (num_steps + 1, batch_size))
 
 
 def _weighted(logits: Tensor, weight: Tensor) -> Tensor:

@@ -1,8 +1,9 @@
 """The objective of a `CategoricalNetwork`: MuZero's, the legal moves and the game's end.
 
-Shapes: `B` batch size, `K` unroll steps, `A` actions.
+Shapes: `B` batch size, `b` its leading samples that are unrolled, `K` unroll steps, `A` actions.
 """
 
+import math
 from typing import Any, NamedTuple
 
 import torch
@@ -48,12 +49,29 @@ class CategoricalObjective(ChangesObjective, MuZeroObjective):
         legal = self.config.legal_loss_weight / self.network.spec.num_actions
         return super().weights() | {"next_frame": 0.1, "frame_legal": legal, "frame_end": 0.5}
 
+    def num_unrolled(self, batch_size: int) -> int:
+        """Returns `learner.unroll_fraction` of the batch size."""
+        return math.ceil(self.config.unroll_fraction * batch_size)
+
+    def _is_computed(self, inputs: Inputs) -> Tensor:
+        """Returns `[K+1, B]` 1 for all roots, and for the steps of the unrolled samples."""
+        mask = torch.ones_like(inputs.value_mask)
+        mask[1:, self.num_unrolled(len(inputs.weight)) :].zero_()
+        return mask
+
+    def scale(self, inputs: Inputs) -> Tensor:
+        """Leaves the steps that were not computed out of all losses, also of auxiliary ones."""
+        return super().scale(inputs) * self._is_computed(inputs)
+
     def targets(self, inputs: Inputs) -> Inputs:
-        """Masks the moves after the end of a game, whose results the network knows to be 0."""
-        is_real = F.pad(inputs.observation_mask[:-1], (0, 0, 1, 0), value=1.0)
+        """Masks those steps, and the moves after the end of a game, whose results are 0."""
+        is_computed = self._is_computed(inputs)
+        is_real = F.pad(inputs.observation_mask[:-1], (0, 0, 1, 0), value=1.0) * is_computed[1:]
         return inputs._replace(
             reward_mask=inputs.reward_mask * is_real,
             value_mask=inputs.value_mask * F.pad(is_real, (0, 0, 1, 0), value=1.0),
+            policy_mask=inputs.policy_mask * is_computed,
+            turn_mask=inputs.turn_mask * is_computed[1:],
         )
 
     def unroll(self, inputs: Inputs) -> Unrolled:
@@ -62,11 +80,13 @@ class CategoricalObjective(ChangesObjective, MuZeroObjective):
         Only the root's are stored, so later steps use the predicted ones and those of the target.
         """
         assert inputs.legal is not None
+        count = self.num_unrolled(len(inputs.weight))
         stays = torch.where(inputs.turn_mask > 0.0, inputs.turn, -1.0)
         unrolled, reading, prediction = self.network.unroll_rules(
-            inputs.observation, inputs.action, stays
+            inputs.observation, inputs.action[:, :count], stays[:, :count]
         )
-        later = excluded_moves(reading.legal[1:], inputs.policy[1:])
+        later = excluded_moves(reading.legal[1:, :count], inputs.policy[1:, :count])
+        later = F.pad(later, (0, 0, 0, len(inputs.weight) - count))
         is_illegal = torch.cat(((inputs.legal == 0)[None] & (inputs.policy[:1] == 0.0), later))
         unrolled = unrolled._replace(policy_logits=reading.policy - ILLEGAL_PENALTY * is_illegal)
         rules = reading.legal[0], reading.end[1:], prediction, reading.features
@@ -84,9 +104,10 @@ class CategoricalObjective(ChangesObjective, MuZeroObjective):
         }
 
     def step_weights(self, inputs: Inputs, scale: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns the weights `[1, B]` of the transition's losses, and those in its metrics."""
-        continues = inputs.observation_mask[:1]
-        return scale[:1] * continues, continues
+        """Returns the weights `[1, b]` of the transition's losses, and those in its metrics."""
+        count = self.num_unrolled(len(inputs.weight))
+        continues = inputs.observation_mask[:1, :count]
+        return scale[:1, :count] * continues, continues
 
     def undecayed_parameters(self) -> list[nn.Parameter]:
         """Returns the transition's: its labels have no noise, so decay would only add a bias.

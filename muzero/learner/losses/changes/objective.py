@@ -4,7 +4,7 @@
 
 A subclass for each value head adds the prediction terms.
 
-Shapes: `B` batch size, `K` unroll steps.
+Shapes: `B` batch size, `b` its leading samples that are unrolled, `K` unroll steps.
 """
 
 from abc import abstractmethod
@@ -32,18 +32,19 @@ class ChangesObjective(Objective[Any]):
 
     @abstractmethod
     def step_weights(self, inputs: Inputs, scale: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns the weights `[1, B]` of the transition's losses, and those in its metrics."""
+        """Returns the weights `[1, b]` of the transition's losses, and those in its metrics."""
 
     @torch.no_grad()
     def prepare(self, inputs: Inputs) -> Inputs:
         """Collects the real results of the first actions, and the targets of the prediction."""
         assert inputs.next_observation is not None
-        following, _ = self.network.observe(inputs.next_observation[: len(inputs.weight)])
-        passes = (inputs.turn[0] == 0.0).long()
+        count = self.num_unrolled(len(inputs.weight))
+        following, _ = self.network.observe(inputs.next_observation[:count])
+        passes = (inputs.turn[0, :count] == 0.0).long()
         self._real = Outcome(
             state=self.network.hand_over(following, passes),
-            reward=inputs.reward[0],
-            continues=inputs.observation_mask[0],
+            reward=inputs.reward[0, :count],
+            continues=inputs.observation_mask[0, :count],
         )
         return self.targets(inputs)
 
@@ -61,6 +62,6 @@ class ChangesObjective(Objective[Any]):
     def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
         """Adds the fraction of next states that the transition predicts exactly."""
         predicted = self.network.transition.outcome(loss.unrolled.change).state
-        weight = inputs.weight * inputs.observation_mask[0]
+        weight = (inputs.weight * inputs.observation_mask[0])[: len(predicted)]
         exact = masked_mean(is_exact(predicted, self._real.state).float(), weight)
         return super().metrics(loss, inputs) | {"exact_frames": exact}
