@@ -5,7 +5,9 @@ from collections.abc import Mapping
 import torch
 from torch import Tensor
 
+from mcts.base import BoolArray, RootOutput
 from muzero.accel.inference.board_tower import CompiledTower
+from muzero.accel.inference.legal_heads import LegalHeads, suits_legal_heads
 from muzero.accel.inference.toom_cook_tower import ToomCookTower, suits_transform
 from muzero.inference.evaluators import ModuleEvaluator
 from muzero.layouts.board.network import BoardNetwork
@@ -32,8 +34,33 @@ class BoardEvaluator(ModuleEvaluator):
                 self._network, batch_size=batch_size, bfloat16=bfloat16, num_threads=num_threads
             )
         vars(self._network.tower)["forward"] = self._tower
+        self._heads = None
+        if isinstance(self._tower, ToomCookTower) and suits_legal_heads(self._network):
+            self._heads = LegalHeads(self._network)
 
     def load(self, state: Mapping[str, Tensor]) -> None:
         """Loads the state dict of a training network."""
         super().load(state)
         self._tower.write()
+        if self._heads is not None:
+            self._heads.write()
+
+    @property
+    def skips_illegal(self) -> bool:
+        """Whether it supports `predict_legal`."""
+        return self._heads is not None
+
+    @torch.inference_mode()
+    def predict_legal(self, observation: Tensor, legal: BoolArray) -> RootOutput:
+        """Returns the values, and the logits of the `legal` actions `[B, A]`; -inf for others."""
+        assert self._heads is not None and isinstance(self._tower, ToomCookTower)
+        network = self._network
+        position, player = network.observe(observation)
+        outputs = self._tower.blocks(network.tower_inputs(position, player))
+        features = outputs.reshape(len(outputs), -1, outputs.shape[3])
+        policy, atoms = self._heads(features, player.numpy(), legal)
+
+        value = torch.from_numpy(atoms)
+        if network.sums is not None:
+            value = value + network.sums(position)
+        return RootOutput(policy, network.value_support.decode(value).numpy())

@@ -13,12 +13,13 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, RootOutput, Selection
+from mcts.base import ROOT_INDEX, BoolArray, FloatArray, ModelOutput, RootOutput, Selection
 from muzero.accel.cuda_graph import ChanceGraphEvaluator, GraphEvaluator
 from muzero.accel.interface import Answer, Evaluator, Rows, RowsOfActions
 from muzero.accel.out_of_memory import SEARCH_ADVICE, explain_out_of_memory
 from muzero.accel.standard_layers import has_builtin_layers
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
+from muzero.inference.board_evaluator import BoardEvaluator
 from muzero.inference.compiled import COMPILED_MLPS, compiled_evaluator
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
 from muzero.inference.precision import bfloat16_unit
@@ -175,6 +176,15 @@ class LocalModel(NetworkModel):
         if self.slab.dtype == torch.bfloat16:
             tensor = tensor.view(torch.bfloat16)
         self.slab.index_copy_(0, self._cache_indices(rows, nodes), tensor)
+
+    def predict_legal(self, observation: npt.NDArray[Any], legal: BoolArray) -> RootOutput:
+        """Like `predict`, with a logit of minus infinity where `legal` `[B, A]` is False."""
+        evaluator = self.evaluator
+        if isinstance(evaluator, BoardEvaluator) and evaluator.skips_illegal:
+            self._check(observation)
+            return evaluator.predict_legal(self._to_device(observation), legal)
+        output = self.predict(observation)
+        return RootOutput(np.where(legal, output.prior_logits, np.float32(-np.inf)), output.value)
 
     def _predict(self, observation: npt.NDArray[Any]) -> tuple[FloatArray, FloatArray]:
         answer = self.evaluator.initial(self._to_device(observation), self.slab, None)

@@ -95,10 +95,17 @@ class RulesModel:
                 self._stacks[:num_rows, ROOT_INDEX] = observation
         for row, state in enumerate(states):
             self._states[row][ROOT_INDEX] = self.rules.copy(state) if self._copies_roots else state
+        return self._evaluate_legal(states, observation, self.rules.legal(states))
+
+    def _evaluate_legal(
+        self, states: Sequence[State | None], observation: npt.NDArray[Any] | None, legal: BoolArray
+    ) -> RootOutput:
+        """Return new arrays with the values, and logits that are minus infinity unless `legal`."""
+        if type(self.valuation) is NetworkValuation and observation is not None:
+            return self.valuation.network.predict_legal(observation, legal)
         answer = self.valuation.evaluate(states, observation)
-        legal = self.rules.legal(states)
         logits = np.where(legal, answer.prior_logits, np.float32(-np.inf))
-        return RootOutput(logits, answer.value.astype(np.float32))
+        return RootOutput(logits.astype(np.float32, copy=False), answer.value.astype(np.float32))
 
     def recurrent(self, selection: Selection) -> ModelOutput:
         """Play the selected moves and evaluate the resulting states, as `mcts.Model` specifies."""
@@ -196,7 +203,6 @@ class RulesModel:
         edges = [edge for edge, state in enumerate(moves.states) if state is not None]
         states = [moves.states[edge] for edge in edges]
         value = np.zeros(count, np.float32)
-        logits = np.zeros((count, spec.num_actions), np.float32)
         observation = None
         if self.valuation.needs_observations:
             observation = np.zeros((count, *spec.observation_shape), spec.frame_dtype)
@@ -206,9 +212,14 @@ class RulesModel:
                 if before is not None:
                     frames = np.concatenate([before[edges, frames.shape[1] :], frames], axis=1)
                 observation[edges] = frames
-            answer = self.valuation.evaluate(moves.states, observation)
+            legal = np.zeros((count, spec.num_actions), np.bool_)
+            legal[edges] = self.rules.legal(states)
+            answer = self._evaluate_legal(moves.states, observation, legal)
+            logits = answer.prior_logits
             value[edges] = answer.value[edges]
-            logits[edges] = np.where(self.rules.legal(states), answer.prior_logits[edges], -np.inf)
+            logits[[state is None for state in moves.states]] = 0.0
+        else:
+            logits = np.zeros((count, spec.num_actions), np.float32)
         reward, discount = moves.reward, moves.turn * np.float32(self.discount)
         if moves.truncated is not None:
             # The edge takes over the bootstrap value, and the node is then like a terminal one.

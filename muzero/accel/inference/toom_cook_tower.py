@@ -76,12 +76,17 @@ class ToomCookTower:
 
     def __call__(self, planes: Tensor) -> tuple[Tensor, Tensor]:
         """Returns features `[B, N, C]` and the head's outputs."""
+        outputs = torch.from_numpy(self.blocks(planes))
+        features = self._tower.scale_latent(outputs).permute(0, 3, 1, 2)
+        return to_squares(features), self._tower.head(features)
+
+    def blocks(self, planes: Tensor) -> Array:
+        """Returns the outputs `[B, H, W, C]` of the last residual block."""
         planes = self._padded(planes)
         inputs = as_rows(planes, *self._shape[:2], planes.shape[1])
         outputs = empty(len(inputs), *self._shape)
         _run_tower(self._bases, inputs, self._weights, outputs, self._branch, self._room)
-        features = self._tower.scale_latent(torch.from_numpy(outputs)).permute(0, 3, 1, 2)
-        return to_squares(features), self._tower.head(features)
+        return outputs
 
     def _padded(self, x: Tensor) -> Tensor:
         """Adds zeros along axis 1, because a transform needs at least `PANEL` channels."""
