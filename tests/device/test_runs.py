@@ -29,6 +29,7 @@ CAPTURED = {
     "embedded": f"env=gym env.id=Taxi-v4 {ON_GPU}",
     "pooled_board": f"env=open_spiel env.game=go env.parameters.board_size=5 {ON_GPU}",
     "board": f"env=open_spiel env.game=tic_tac_toe {ON_GPU}",
+    "move_head": f"env=open_spiel env.game=checkers {ON_GPU} learner.unroll_fraction=0.5",
     "last_move": f"env=open_spiel env.game=dots_and_boxes {ON_GPU}",
     "afterstates": f"env=open_spiel env.game=einstein_wurfelt_nicht {ON_GPU}",
     "counts": f"env=open_spiel env.game=nim {ON_GPU}",

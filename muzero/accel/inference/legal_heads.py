@@ -203,11 +203,12 @@ def _write_policy(
         if not legal[action]:
             continue
         logit = -np.inf
+        option = tables.options[player, action]
         for square in tables.squares[player, action]:
-            option = tables.options[player, action]
-            logit = max(logit, _output(weights.square, option, x[square]) if square < size else 0.0)
+            local = _output(weights.square, option, x[square]) if square < size else 0.0
+            logit = max(logit, float(local))
         if tables.dense_rows[action] >= 0:
-            logit += _output(weights.dense_policy, tables.dense_rows[action], hidden)
+            logit += float(_output(weights.dense_policy, tables.dense_rows[action], hidden))
 
         destination = tables.destinations[player, action]
         if destination < size:
