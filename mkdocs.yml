@@ -70,6 +70,9 @@ nav:
   - Guide:
       - tutorial.md
       - own_problem.md
+      - own_board_game.md
+      - own_task.md
+      - atari.md
       - one_player.md
       - games.md
       - recorded_data.md

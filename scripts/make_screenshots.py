@@ -4,6 +4,7 @@ The manual's images are made with the arguments:
 
     builtin:connect_four docs/images/play_game.png --moves 3 3 2
     builtin:connect_four docs/images/play_connect_four.png --moves 3 3 2 --analysis --height 1100
+    runs/pawns docs/images/own_board_game.png --moves 25 82 19 79 --height 700
 """
 
 import argparse
@@ -14,7 +15,6 @@ from pathlib import Path
 
 from PIL import Image
 
-from muzero.config.environments import OpenSpielConfig
 from muzero.config.store import load_config
 from muzero.config.validate import check_for_playing
 from muzero.play.analyst import Analyst, RunCheckpoints
@@ -30,7 +30,7 @@ MAX_BYTES = 150_000
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("run", help="run of an OpenSpiel board game")
+    parser.add_argument("run", help="run of a game for two players")
     parser.add_argument("picture", type=Path, help="PNG to write")
     parser.add_argument("--moves", type=int, nargs="*", default=[], help="actions to play first")
     parser.add_argument("--simulations", type=int, default=200, help="simulations per search")
@@ -63,7 +63,6 @@ def make_game(arguments: argparse.Namespace) -> Session:
     folder = run_folder(arguments.run)
     config = load_config(folder, arguments.overrides)
     check_for_playing(config)
-    assert isinstance(config.env, OpenSpielConfig), f"{folder} is not an OpenSpiel run"
     analyst = Analyst(Builder.of(config), RunCheckpoints(folder), time_limit=600.0)
     session = Session(
         analyst,

@@ -1,4 +1,4 @@
-# For a screen of flat colours, which env.sprites reads as objects. See docs/one_player.md.
+# For a screen of flat colours, which env.sprites reads as objects. See docs/atari.md.
 defaults:
   - /schema/network/sprites@_here_
   - _self_

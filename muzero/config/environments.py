@@ -144,7 +144,7 @@ class GymConfig(EnvConfig):
     from 0 for the network.
     """
     sprites: bool = False
-    """Read an image as a table of [moving objects](one_player.md#sprites). A new run sets this if
+    """Read an image as a table of [moving objects](atari.md#sprites). A new run sets this if
     random play finds flat colours, unless the command sets it to false.
     """
     mask_layout: str | None = field(default=None, metadata={"choices": ("per_choice", "joint")})
@@ -197,7 +197,7 @@ class AtariConfig(EnvConfig):
     noop_max: int = limited(30, AT_LEAST_0)
     """Maximum number of no-ops at the start of an episode."""
     sprites: bool = False
-    """Read the full screen as a table of [moving objects](one_player.md#sprites), instead of
+    """Read the full screen as a table of [moving objects](atari.md#sprites), instead of
     resized pixels. `env=atari` sets this, unless the command sets it to false or has settings for
     pixels.
     """

@@ -276,7 +276,7 @@ class TableConfig(NetworkConfig):
 
 @dataclass(kw_only=True, slots=True)
 class SpritesConfig(NetworkConfig):
-    """One MLP for all [sprites](one_player.md#sprites) of a screen, and another for their sum."""
+    """One MLP for all [sprites](atari.md#sprites) of a screen, and another for their sum."""
 
     kind: str = "sprites"
     num_channels: int = limited(64, AT_LEAST_1)

@@ -101,14 +101,10 @@ def smoke_command(line: str) -> str:
 
 
 def definitions(page: str) -> str:
-    """Returns a page's imports, classes, functions and registrations, without its other code."""
+    """Returns a page's imports, classes and functions, without its other code."""
     code = ast.parse("\n".join(code_blocks(DOCS / page, "python")))
     kinds = (ast.Import, ast.ImportFrom, ast.ClassDef, ast.FunctionDef)
-    return "\n".join(
-        ast.unparse(node)
-        for node in code.body
-        if isinstance(node, kinds) or ast.unparse(node).startswith("gymnasium.register(")
-    )
+    return "\n".join(ast.unparse(node) for node in code.body if isinstance(node, kinds))
 
 
 @pytest.fixture(scope="module")
@@ -131,7 +127,8 @@ def workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
     camera = 'gymnasium.register("Camera-v0", "small_games:Rain")'
     games = (ROOT / "scripts/suite/small_games.py").read_text(encoding="utf-8")
     files = {
-        "my_games.py": f"{definitions('own_problem.md')}\n{key}\n{camera}",
+        "my_games.py": f"import gymnasium\n{key}\n{camera}",
+        "pawns.py": code_blocks(DOCS / "own_board_game.md", "python")[0],
         "small_games.py": games.partition("\nregister(")[0],
         "my_nets.py": definitions("extending.md"),
         "my_conf/experiment/mine.yaml": "learner:\n  learning_rate: 1e-3\n",
@@ -145,9 +142,9 @@ def workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
     yield tmp_path
-    for name in ("Key-v0", "Camera-v0", "Walk-v0", "Stones-v0"):
+    for name in ("Key-v0", "Camera-v0", "Pawns-v0", "Ice-v0"):
         gymnasium.registry.pop(name, None)
-    for name in ("my_games", "small_games", "my_nets"):
+    for name in ("my_games", "small_games", "my_nets", "pawns"):
         sys.modules.pop(name, None)
 
 

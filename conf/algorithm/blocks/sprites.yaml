@@ -1,4 +1,4 @@
-# Added to entities.yaml and inexact.yaml for sprites. See docs/one_player.md.
+# Added to entities.yaml and inexact.yaml for sprites. See docs/atari.md.
 search:
   max_num_considered_actions: 6
 

@@ -122,7 +122,7 @@ class Sprites(Layout):
         return unmet(
             config,
             spec,
-            {"env.sprites=true (see docs/one_player.md)": isinstance(spec.state_layout, cls)},
+            {"env.sprites=true (see docs/atari.md)": isinstance(spec.state_layout, cls)},
         )
 
     def build(self, config: Any, spec: NetworkSpec, **supports: Support) -> MuZeroNetwork:

@@ -1,7 +1,6 @@
-"""Custom environments: two players, masks, and the examples in the documentation."""
+"""Custom environments: two players and masks."""
 
 import re
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -11,8 +10,6 @@ from muzero.envs.gym.batched import GymEnv, make_spec
 from tests.envs.scripted_envs import config, register
 
 register()
-
-DOCS = Path(__file__).parents[3] / "docs" / "own_problem.md"
 
 
 def test_two_player_game_has_masks_and_a_player_plane():
@@ -55,26 +52,6 @@ def test_invalid_info_is_reported(settings, info, message):
     assert [
         line for line in check_env(config(settings=settings, info=info)) if re.search(message, line)
     ]
-
-
-def examples():
-    return "\n\n".join(
-        re.findall(r"```python\n(.*?)```", DOCS.read_text(encoding="utf-8"), re.DOTALL)
-    )
-
-
-def test_examples_of_the_documentation_work(tmp_path, monkeypatch):
-    (tmp_path / "my_games.py").write_text(examples())
-    monkeypatch.syspath_prepend(tmp_path)
-    walk = config("my_games:Walk-v0")
-    assert check_env(walk) == []
-    assert make_spec(walk).max_episode_steps == 50 and make_spec(
-        config("my_games:Walk-v0", length=9)
-    ).frame_shape == (9,)
-    stones = config("my_games:Stones-v0", settings={"num_players": 2, "return_bounds": [-1, 1]})
-    assert check_env(stones) == []
-    spec = make_spec(stones)
-    assert (spec.frame_shape, spec.num_actions, spec.turn_order) == ((12,), 3, "alternating")
 
 
 def test_lunarlander_passes_the_check():
