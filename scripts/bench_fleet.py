@@ -43,10 +43,14 @@ class Task(NamedTuple):
     """Seconds per move that do not grow with the network."""
 
 
+BREAKOUT = "env=atari env.game=breakout"
 TASKS = {
     "go": Task("env=open_spiel env.game='go(board_size=9)'", 120, Costs(3e-3, 3e-3, 0, 2e-5), 8),
     "chess": Task("env=open_spiel env.game=chess", 340, Costs(4e-3, 4e-3, 0, 4e-5), 8),
-    "atari": Task("env=atari env.game=breakout", 300, Costs(2e-4, 1e-3, 2e-5, 4e-5), 0, 1.2e-3),
+    "atari": Task(BREAKOUT, 300, Costs(2e-4, 1e-3, 2e-5, 4e-5), 0, 1.2e-3),
+    "atari_search": Task(
+        f"{BREAKOUT} network.latent_steps=3", 300, Costs(4e-4, 1e-3, 3e-5, 4e-5), 4, 8e-4
+    ),
     "grid": Task("env=gym env.id=suite.grid_games:Snake-v0", 100, Costs(3e-4, 6e-4, 3e-4, 4e-5), 4),
 }
 CONNECT_FOUR = "env=open_spiel env.game=connect_four runtime=ray runtime.cores=2 runtime.gpus=0"
@@ -66,7 +70,8 @@ def resolved(*words: str) -> Config:
 
 def costs_of(task: Task, config: Config) -> Costs:
     """Scales a task's costs to the network, the searches and the devices of a config."""
-    depth = sizes.NETWORK["network.num_blocks"].factor if task.simulations else 1.0
+    has_blocks = not config.env.has_sprites
+    depth = sizes.NETWORK["network.num_blocks"].factor if has_blocks else 1.0
     network = (sizes.WIDTH.factor**2 * depth) ** sizes.size_level(config)
     power = sizes.Power.of(config)
     search = network * num_workers(config) / power.searching

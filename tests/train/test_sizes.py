@@ -77,6 +77,20 @@ def test_spare_devices_search_deeper():
     ]
 
 
+@pytest.mark.parametrize(
+    ("cores", "settings", "ratio"),
+    [
+        (2, "", 1.0),
+        (32, "", 0.33),
+        (256, "", 0.25),
+        (32, "replay.samples_per_insert=2", 2.0),
+        (32, "replay.max_env_steps=10000000", 0.5),
+    ],
+)
+def test_spare_workers_play_more_steps_with_sprites(cores, settings, ratio):
+    assert resolved("sprites", on(cores, 0) + settings).replay.samples_per_insert == ratio
+
+
 def test_spare_workers_keep_null_simulations():
     config = resolved("grid", on(32, 0) + "reanalyze.num_simulations=null")
     assert config.reanalyze.num_simulations is None

@@ -30,7 +30,7 @@ from muzero.train.resolve.data_flow import fit_data_flow
 from muzero.train.resolve.observations import atari_episodes, capacity_limit
 from muzero.train.resolve.puzzles import fit_graph_search
 from muzero.train.resolve.roles import fit_roles
-from muzero.train.resolve.sizes import fit_simulations, fit_sizes
+from muzero.train.resolve.sizes import fit_fresh_data, fit_simulations, fit_sizes
 
 USES_PER_TARGET = 2.0
 """Times that the learner samples each position that reanalyze has given targets."""
@@ -79,6 +79,8 @@ def fit(command: Command) -> Command:
     effort = defaults.refreshing_effort or (INEXACT_EFFORT if refreshes else None)
     command = fit_sizes(fit_roles(command), reuses=effort is None)
     command = fit_muzero_budget(command, effort or MUZERO_EFFORT)
+    if defaults.refreshing_effort:
+        command = fit_fresh_data(command)
     if effort or task.has_path_rewards:
         command = command.choose(_fewer_games(command.config), "long segments hold back steps")
 

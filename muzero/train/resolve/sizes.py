@@ -52,6 +52,8 @@ HORIZON_FACTOR = 1.25
 REUSE_FACTOR = 1.5
 MAX_REUSE = 4.0
 """Samples per position. Searches grow by the same factor, so that neither side waits."""
+MAX_EXTRA_DATA = 4.0
+"""With more steps per sample, a tenth of them would leave the buffer without having been used."""
 MAX_SIMULATIONS = 256
 MAX_IMAGINED_SIMULATIONS = 32
 
@@ -179,6 +181,21 @@ def _intervals(command: Command) -> Settings:
         fraction = CONCURRENT_EVALUATIONS if is_concurrent else BLOCKING_EVALUATIONS
         settings["evaluation.time_fraction"] = fraction
     return settings
+
+
+def fit_fresh_data(command: Command) -> Command:
+    """Lowers the replay ratio if a time limit leaves the workers idle, since new steps are free."""
+    config = command.config
+    surplus = Power.of(config).surplus
+    # A GPU speeds up only the searches, and not the environments.
+    has_idle_cores = surplus > 1.0 and not searching_gpus(config)
+    is_timed = config.runtime.minutes is not None and config.replay.max_env_steps is None
+    if not (has_idle_cores and is_timed) or "debug" in command.given:
+        return command
+
+    ratio = round(config.replay.samples_per_insert / min(surplus, MAX_EXTRA_DATA), 2)
+    reason = f"the workers have {surplus:.1f} times the learner's cores"
+    return command.choose({"replay.samples_per_insert": ratio}, reason)
 
 
 def fit_simulations(command: Command) -> Command:
