@@ -109,6 +109,16 @@ def matches(trial: Trial, run: Run) -> Result:
     return _matches(trial, run, lambda name: make_opponent(name, game))
 
 
+def rollout_match(trial: Trial, run: Run) -> Result:
+    """Plays only with search, by default against `rollout:100`, which takes minutes in shogi."""
+    from muzero.envs.registry import make_game
+    from muzero.evaluation.evaluator import make_opponent
+
+    game = make_game(load_config(run.folder).env)
+    names = trial.job.opponents or ("rollout:100",)
+    return _totals({x: _match(run, make_opponent(x, game), trial.episodes) for x in names})
+
+
 def compiled_matches(trial: Trial, run: Run) -> Result:
     """Plays `matches` in one of `suite.own_games`, whose opponents are compiled."""
     from suite.rollouts import CompiledRollouts
@@ -121,6 +131,10 @@ def _matches(trial: Trial, run: Run, make_rival: Callable[[str], "Player"]) -> R
     played = {name: _match(run, make_rival(name), trial.episodes) for name in opponents}
     alone = _match(run, make_rival(opponents[0]), trial.episodes, num_simulations=0)
     played[f"{opponents[0]} without search"] = alone
+    return _totals(played)
+
+
+def _totals(played: dict[str, Result]) -> Result:
     return {
         "points": {name: round(_points(match), 3) for name, match in played.items()},
         "games": {name: match["games"] for name, match in played.items()},
