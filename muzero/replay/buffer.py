@@ -96,11 +96,13 @@ class ReplayBuffer:
         generator: np.random.Generator,
         clock: Callable[[], float] = time.monotonic,
         imagined: ImaginedPool | None = None,
+        shuffle: bool = False,
     ) -> None:
         """Allocate the buffer.
 
         `batch_size` and `insert_quantum` (the most positions inserted after one
-        `limiter.can_insert`) configure the rate limiter.
+        `limiter.can_insert`) configure the rate limiter. A batch is ordered by buffer index, so a
+        learner that treats its first samples differently needs `shuffle`.
 
         Raises:
             ValueError: If the settings contradict each other.
@@ -115,6 +117,7 @@ class ReplayBuffer:
         self._spec = spec
         self._min_window = config.min_window
         self._generator = generator
+        self._shuffle = shuffle
         self.imagined = imagined
         """The imagined positions that every batch also gets, if reanalyze provides any."""
         self.storage = Storage(spec, config.capacity, config.max_policy_actions)
@@ -243,6 +246,8 @@ class ReplayBuffer:
         if self._size == 0:
             raise ValueError(self._empty_message())
         slot = self.priorities.tree.sample(batch_size, self._generator)
+        if self._shuffle:
+            self._generator.shuffle(slot)
         random_action = self._spec.actions.random(
             self._spec.num_actions, (batch_size, self._maker.num_unroll_steps), self._generator
         )

@@ -13,6 +13,7 @@ from muzero.learner.context import Context
 from muzero.learner.inputs import Inputs
 from muzero.learner.losses.registry import make_objective
 from muzero.learner.target import bootstrap_arrays
+from muzero.runtime.assembly.replays import make_replay
 from tests.accel.test_legal_heads import randomized
 from tests.learner.test_contrast import IMAGE, random_batch
 from tests.train.test_algorithm import adapted
@@ -99,6 +100,18 @@ def test_the_target_network_skips_them_too():
     )
     assert bootstrap_arrays(batch, None, 1)["bootstrap_index"].tolist() == [0, 1, 2, 3, 4]
     assert batch.bootstrap_discount.all()
+
+
+@pytest.mark.medium
+def test_unrolled_samples_come_from_the_whole_buffer():
+    made = builder(f"{TIC_TAC_TOE} learner.unroll_fraction=0.125")
+    replay = make_replay(made.config, made.spec, insert_quantum=1, seed=np.random.SeedSequence(0))
+    selfplay = made.selfplay(num_games=32)
+    for _ in range(20):
+        for segment in selfplay.play(0):
+            replay.add(segment)
+    slots = np.array([replay.draw(64).slot for _ in range(100)])
+    assert slots[:, :8].mean() == pytest.approx(slots.mean(), rel=0.1)
 
 
 def test_only_offline_runs_with_the_rules_unroll_a_part():

@@ -46,4 +46,5 @@ def make_replay(
         insert_quantum=insert_quantum,
         generator=np.random.default_rng(seed),
         imagined=pool,
+        shuffle=config.learner.unroll_fraction < 1.0,
     )
