@@ -49,7 +49,7 @@ class PlayArguments:
     strength: str = "strong"
     """Playing strength of the agent: `easy`, `medium` or `strong`."""
     simulations: int | None = None
-    """Simulations per move; null uses the run's setting, or up to 800 with `uci`."""
+    """Simulations per move; null uses the run's setting, or with `uci` the clock or 800."""
     seconds: float | None = None
     """Time per move in a board game. In the search for play, it replaces the run's number of
     simulations.
@@ -263,6 +263,7 @@ def _serve_uci(analyst: "Analyst", step: int, arguments: PlayArguments, output: 
         output,
         is_anytime=analyst.is_anytime,
         seconds=seconds,
+        uses_clock=count is None,
     )
     try:
         engine.serve(_input_lines())

@@ -5,6 +5,7 @@ import json
 import random
 import sys
 from functools import partial
+from unittest import mock
 
 import pyspiel
 import pytest
@@ -21,8 +22,12 @@ MATE = "6k1/5ppp/8/8/8/8/8/R6K w - -"
 
 
 @pytest.fixture(scope="module")
-def talk(chess_run):
-    analyst = Analyst(Builder.of(load_config(chess_run)), RunCheckpoints(chess_run))
+def analyst(chess_run):
+    return Analyst(Builder.of(load_config(chess_run)), RunCheckpoints(chess_run))
+
+
+@pytest.fixture(scope="module")
+def talk(analyst):
     start = pyspiel.load_game("chess").new_initial_state()
 
     def talk(lines, output=None):
@@ -54,6 +59,24 @@ def test_move_is_held_back_until_the_controller_asks(talk, mode, end):
         yield "stop"
 
     assert sum(line.startswith("bestmove") for line in talk(lines(), output)) == 1
+
+
+@pytest.mark.parametrize(
+    ("uses_clock", "lines", "most"),
+    [
+        (True, ["go movetime 1"], 10_000),
+        (True, ["go wtime 50 btime 50"], 10_000),
+        (True, ["go"], 20),
+        (True, ["go movetime 1 nodes 7"], 7),
+        (True, ["setoption name Simulations value 30", "go movetime 1"], 30),
+        (False, ["go movetime 1"], 20),
+    ],
+)
+def test_a_time_replaces_only_the_default_simulations(analyst, uses_clock, lines, most):
+    analyse = mock.Mock(wraps=partial(analyst.analyse, step=2))
+    start = pyspiel.load_game("chess").new_initial_state()
+    Engine(start, analyse, 20, io.StringIO(), is_anytime=True, uses_clock=uses_clock).serve(lines)
+    assert analyse.call_args.kwargs["num_simulations"] == most
 
 
 def test_stop_interrupts_a_search(talk):

@@ -43,6 +43,7 @@ class Engine:
         num_simulations: The default of the option `Simulations`, which limits each search.
         is_anytime: See `Analyst.is_anytime`.
         seconds: The time of a move for which the controller gives no limit.
+        uses_clock: Whether a time replaces `Simulations`, until the controller sets that option.
     """
 
     def __init__(
@@ -54,8 +55,10 @@ class Engine:
         *,
         is_anytime: bool = False,
         seconds: float = math.inf,
+        uses_clock: bool = False,
     ) -> None:
         self._is_anytime = is_anytime
+        self._uses_clock = uses_clock and is_anytime
         self._seconds = seconds
         self._start = start
         self._analyse = analyse
@@ -115,8 +118,12 @@ class Engine:
         count = self._options["Simulations"]
         self._thread.submit(self._analyse, self._start, num_simulations=count, seconds=0.0).result()
         if self._is_anytime:
+            count = self._most_simulations(is_timed=True)
             search = partial(self._analyse, num_simulations=count, seconds=0.0, is_timed=True)
             self._thread.submit(search, self._start).result()
+
+    def _most_simulations(self, *, is_timed: bool) -> int:
+        return MAX_SIMULATIONS if is_timed and self._uses_clock else self._options["Simulations"]
 
     def _introduce(self) -> None:
         self._send(f"id name muzero-trainer {__version__}")
@@ -144,6 +151,7 @@ class Engine:
             raise ValueError(f"{name} must be an integer from {low} to {high}, not {value!r}")
         self._options[name] = int(value)
         if name == "Simulations":
+            self._uses_clock = False
             self._finish(MoveSearch.stop_waiting)
             self._warm_up()
 
@@ -176,17 +184,19 @@ class Engine:
         if limits.ignored:
             self._warn(f"ignoring these arguments of go: {' '.join(limits.ignored)}")
         state = self._start if self._state is None else self._state
-        simulations = limits.numbers.get("nodes", self._options["Simulations"])
-        if not 1 <= simulations <= MAX_SIMULATIONS:
-            simulations = min(max(simulations, 1), MAX_SIMULATIONS)
-            self._warn(f"nodes must be from 1 to {MAX_SIMULATIONS}; using {simulations}")
-
         is_white = state.current_player() == WHITE
         # The controller decides when a game is drawn. Until then, any legal move is as good.
         drawn = sorted(drawn_moves(state), key=lambda move: move not in limits.moves)
         seconds = limits.seconds(is_white=is_white, overhead=self._options["Move Overhead"])
         if seconds == math.inf and not limits.numbers:
             seconds = self._seconds
+
+        most = self._most_simulations(is_timed=seconds < math.inf)
+        simulations = limits.numbers.get("nodes", most)
+        if not 1 <= simulations <= MAX_SIMULATIONS:
+            simulations = min(max(simulations, 1), MAX_SIMULATIONS)
+            self._warn(f"nodes must be from 1 to {MAX_SIMULATIONS}; using {simulations}")
+
         request = Request(
             state,
             [] if drawn else self._allowed(limits.moves),
