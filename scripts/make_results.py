@@ -7,6 +7,7 @@ A table follows a comment `<!-- generated: BUDGET GROUP... -->`. It shows every 
 every agent that ran these groups of tasks with this budget. `<!-- generated: games -->` and
 `<!-- generated: seats -->` show all runs of games with several players (or those of the groups that
 follow `games`), and `<!-- generated: good -->` the source of each good score.
+`<!-- generated: open_spiel -->` sorts that group's games by their points.
 `<!-- generated: atari_100k KIND -->` shows that benchmark's `games`, `aggregates` or `ablation`.
 `--figure` also plots the small tasks of one player.
 """
@@ -22,7 +23,14 @@ import numpy as np
 from manual.results_appendix import appendix, markdown
 from manual.results_atari import atari_rows
 from manual.results_figure import draw
-from manual.results_games import MEASURES, games_rows, read_game, read_seats, seats_rows
+from manual.results_games import (
+    MEASURES,
+    games_rows,
+    open_spiel_rows,
+    read_game,
+    read_seats,
+    seats_rows,
+)
 from suite import provenance
 from suite.report import Results, normalized
 from suite.tasks import GROUPS, TASKS
@@ -93,6 +101,8 @@ def table(runs: list[Run], *words: str) -> str:
             if groups:
                 runs = [run for run in runs if any(run["task"] in GROUPS[x] for x in groups)]
             rows = games_rows(runs)
+        case ("open_spiel",):
+            rows = open_spiel_rows(runs)
         case ("seats",):
             rows = seats_rows(runs)
         case ("good",):

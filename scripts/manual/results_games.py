@@ -2,7 +2,10 @@
 
 from collections.abc import Iterable
 from itertools import groupby
+from statistics import mean
 from typing import Any
+
+from suite.tasks import GROUPS
 
 Run = dict[str, Any]
 SUITE_SETTINGS = ("env", "env.game", "runtime.minutes", "search.dynamics", "seed")
@@ -14,6 +17,8 @@ MEASURES = {
     "random_only/mean_return": "Return of random play",
 }
 """The first two are exact, so either replaces those that follow it."""
+BANDS = {"At least 75 %": 75, "At least 50 %": 50, "Below 50 %": 0}
+NO_RESULT = "No result"
 
 
 def read_game(found: Run) -> Run:
@@ -41,6 +46,25 @@ def games_rows(runs: list[Run]) -> list[list[str]]:
         cells = [_percentages([x.get(name) for x in points]) for name in matches]
         rows.append([seeds[0]["task"], seeds[0]["agent"], *_method(seeds), *cells])
     return rows
+
+
+def open_spiel_rows(runs: list[Run]) -> list[list[str]]:
+    """Returns the games of the group `open_spiel` by their points, after their longest budget."""
+    games = GROUPS["open_spiel"]
+    own = (run for run in runs if run["task"] in games and run["agent"] == "learned")
+    longest = {seeds[0]["task"]: seeds for seeds in _grouped(own)}
+    bands: dict[str, list[str]] = {name: [] for name in (*BANDS, NO_RESULT)}
+    for game in games:
+        if (seeds := longest.get(game)) is None:
+            bands[NO_RESULT].append(f"`{game}`")
+            continue
+        points = mean(100 * run["points"]["rollout:100"] for run in seeds)
+        band = next(name for name, least in BANDS.items() if points >= least)
+        minutes, _ = _method(seeds)
+        mark = "" if float(minutes) == games[game].minutes else f" ({minutes})"
+        bands[band].append(f"`{game}` {points:.0f}{mark}")
+    rows = [[name, str(len(found)), ", ".join(found)] for name, found in bands.items() if found]
+    return [["Points", "Games", "Percentage in each"], *rows]
 
 
 def seats_rows(runs: list[Run]) -> list[list[str]]:

@@ -124,6 +124,19 @@ def test_games_of_different_lengths_get_their_own_rows(tmp_path):
     assert "sets network=mlp" in make_results("--page", page, "--add", tmp_path)
 
 
+def test_open_spiel_table_has_the_longest_run_of_every_game(tmp_path):
+    page = tmp_path / "page.md"
+    page.write_text("<!-- generated: open_spiel -->\n\n")
+    page.with_suffix(".jsonl").touch()
+    for name, points in (("2min/hex", 0.9), ("5min/hex", 0.6), ("2min/nim", 0.75)):
+        (tmp_path / name).mkdir(parents=True)
+        result = {"points": {"rollout:100": points}, "overrides": []}
+        (tmp_path / name / "learned_3.json").write_text(json.dumps(result))
+    assert make_results("--page", page, "--add", tmp_path) == ""
+    rows = "| At least 75 % | 1 | `nim` 75 (2) |\n| At least 50 % | 1 | `hex` 60 |\n"
+    assert f"{rows}| No result | 35 | `amazons`, " in page.read_text()
+
+
 def test_runner_results_of_games_and_seats_are_recorded(tmp_path):
     page = tmp_path / "page.md"
     page.write_text("<!-- generated: games -->\n\n\n<!-- generated: seats -->\n\n")
