@@ -103,10 +103,7 @@ trainer=$!
 if [ -n "$stop_requested" ]; then # the signal arrived before the trainer had started
     kill -TERM "$trainer" 2>/dev/null || true
 fi
-status=0
-wait "$trainer" || status=$?
 while kill -0 "$trainer" 2>/dev/null; do # a signal ends `wait` before the trainer has ended
-    status=0
-    wait "$trainer" || status=$?
+    wait "$trainer" || true
 done
-exit "$status"
+wait "$trainer" # returns the trainer's saved status, whereas an interrupted `wait` has the signal's

@@ -195,7 +195,10 @@ def test_examples_start_heads_that_contact_no_outside_address(tmp_path: Path) ->
     assert {"name": "RAY_USAGE_STATS_REPORT_URL", "value": "off"} in container["env"]
 
 
-def test_slurm_script_forwards_signals_and_exit_status(tmp_path: Path) -> None:
+@pytest.mark.parametrize("delay", [0, 0.3], ids=["slow_trainer", "fast_trainer"])
+def test_slurm_script_forwards_signals_and_exit_status(tmp_path: Path, monkeypatch, delay) -> None:
+    # With a delay, the trainer has ended before the script returns from its signal handler.
+    monkeypatch.setenv("BASH_FUNC_kill%%", f'() {{ builtin kill "$@" && sleep {delay}; }}')
     failing, waiting = tmp_path / "failing", tmp_path / "waiting"
     failing.mkdir(), waiting.mkdir()
     process = start_slurm(failing, "experiment=fails")
