@@ -66,6 +66,8 @@ def test_move_is_held_back_until_the_controller_asks(talk, mode, end):
     [
         (True, ["go movetime 1"], 10_000),
         (True, ["go wtime 50 btime 50"], 10_000),
+        (True, ["go infinite", "stop"], 10_000),
+        (False, ["go infinite depth 1", "stop"], 16),
         (True, ["go"], 20),
         (True, ["go movetime 1 nodes 7"], 7),
         (True, ["setoption name Simulations value 30", "go movetime 1"], 30),

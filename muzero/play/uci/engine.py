@@ -191,7 +191,9 @@ class Engine:
         if seconds == math.inf and not limits.numbers:
             seconds = self._seconds
 
-        most = self._most_simulations(is_timed=seconds < math.inf)
+        is_analysis = self._uses_clock and "infinite" in limits.flags
+        is_timed = seconds < math.inf or is_analysis
+        most = self._most_simulations(is_timed=is_timed)
         simulations = limits.numbers.get("nodes", most)
         if not 1 <= simulations <= MAX_SIMULATIONS:
             simulations = min(max(simulations, 1), MAX_SIMULATIONS)
@@ -205,7 +207,7 @@ class Engine:
             limits.numbers.get("depth", math.inf),
             waits=bool(limits.flags & {"infinite", "ponder"}),
             default_move=drawn[0] if drawn else NO_MOVE,
-            is_anytime=self._is_anytime and seconds < math.inf,
+            is_anytime=self._is_anytime and is_timed,
         )
         self._search = MoveSearch(self._analyse, request, self._send)
         self._running = self._thread.submit(self._search.run)
