@@ -114,8 +114,10 @@ def test_unrolled_samples_come_from_the_whole_buffer():
     assert slots[:, :8].mean() == pytest.approx(slots.mean(), rel=0.1)
 
 
-def test_only_offline_runs_with_the_rules_unroll_a_part():
-    offline = f"{TIC_TAC_TOE} data.offline=true data.paths=games.txt"
+def test_only_offline_runs_with_the_rules_unroll_a_part(tmp_path):
+    games = tmp_path / "games.txt"
+    games.write_text("0 3 1 4 2\n")
+    offline = f"{TIC_TAC_TOE} data.offline=true data.paths={games}"
     assert adapted(offline).learner.unroll_fraction == 1.0
     assert adapted(f"{TIC_TAC_TOE} search.dynamics=rules").learner.unroll_fraction == 1.0
     config = adapted(f"{offline} search.dynamics=rules")
