@@ -72,6 +72,14 @@ COUPLINGS = {
     "pixels": Coupling(
         ("env.screen_size", "env.grayscale"), "a screen is read as pixels instead of sprites"
     ),
+    "motion": Coupling(
+        (
+            *("network.brightness_unit", "network.other_sprites_weight", "reanalyze.horizon"),
+            *("reanalyze.imagined_lambda", "reanalyze.imagined_epsilon"),
+            "reanalyze.imagined_revisit_cost",
+        ),
+        "sprites get the model of their motion instead of latent dynamics",
+    ),
     "history": Coupling(("env.num_stacked_frames",), "action values get no previous action"),
     "returns": Coupling(("learner.num_unroll_steps",), "action values get as many td_steps"),
     "novelty": Coupling(("learner.novelty_bonus",), "above 0, action values get no embedding"),

@@ -1,4 +1,7 @@
 # Added to entities.yaml and inexact.yaml for sprites. See docs/atari.md.
+network:
+  latent_steps: 3
+
 search:
   max_num_considered_actions: 6
 
@@ -9,6 +12,8 @@ selfplay:
   epsilon: 0.0
 
 learner:
+  # Muon learns Boxing half as fast from these noisy returns.
+  optimizer: adamw
   batch_size: 32
   learning_rate: 3e-3
   # The last data are the best.

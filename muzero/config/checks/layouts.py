@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from muzero.config.checks.model import Unused
 from muzero.config.checks.problem import Problem
+from muzero.config.couplings import COUPLINGS
 from muzero.config.schema import Config
 from muzero.layouts.registry import tracked_layout
 
@@ -13,10 +14,6 @@ IMAGINATION = (
     *("reanalyze.imagined_epsilon", "reanalyze.imagined_revisit_cost", "reanalyze.recent_fraction"),
 )
 """The settings of `reanalyze.positions=imagined`."""
-_OF_OBSERVED_STATES = (
-    *("network.brightness_unit", "network.other_sprites_weight", "reanalyze.horizon"),
-    *("reanalyze.imagined_lambda", "reanalyze.imagined_epsilon", "reanalyze.imagined_revisit_cost"),
-)
 _OF_STORED_TARGETS = (
     *("targets.bootstrap", "targets.correction", "targets.td_step_age", "targets.td_lambda_warmup"),
     *("targets.search_value_age", "targets.imitation_weight", "search.root_value"),
@@ -53,10 +50,11 @@ def problems(config: Config) -> Iterator[Problem]:
             "set it to learned",
         )
     if config.network.num_latent_steps > 0:
-        yield from _learned_state_problems(config)
+        yield from latent_dynamics_problems(config)
 
 
-def _learned_state_problems(config: Config) -> Iterator[Problem]:
+def latent_dynamics_problems(config: Config) -> Iterator[Problem]:
+    """Yields each setting of reanalyze with which latent dynamics cannot be trained."""
     steps = config.network.num_latent_steps
     reanalyze = config.reanalyze
     if not reanalyze.imagines or reanalyze.min_trust != 1.0:
@@ -98,7 +96,7 @@ def unused(config: Config) -> Unused:
     if config.network.has_entities:
         yield _OF_UNROLLS, "a single-player layout learns from single steps of exact states"
     if config.network.num_latent_steps:
-        yield _OF_OBSERVED_STATES, "network.latent_steps is above 0"
+        yield COUPLINGS["motion"].triggers, "network.latent_steps is above 0"
     if config.reanalyze.imagines:
         yield _OF_STORED_TARGETS, "reanalyze.positions is imagined"
     else:

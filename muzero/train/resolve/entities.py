@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from muzero.config.checks.layouts import latent_dynamics_problems
 from muzero.config.couplings import COUPLINGS
 from muzero.config.replay import PROBE_FRACTION
 from muzero.config.schema import Config
@@ -74,6 +75,7 @@ def fit(command: Command) -> Command:
         reason = "only the returns of whole episodes include a reward that depends on the path"
         command = command.choose(block("path_rewards") | whole, reason)
     command = command.choose(_inherited(command.composed), "init_from has them")
+    command = _fit_transition(command)
     command = command.choose(capacity_limit(command.config, spec), "the observations are large")
     # Refreshed returns already use each position many times.
     effort = defaults.refreshing_effort or (INEXACT_EFFORT if refreshes else None)
@@ -103,6 +105,20 @@ def fit(command: Command) -> Command:
     return command.reject("network.encoder", "env.normalize_observations").with_derived(
         as_entry(layout)
     )
+
+
+def _fit_transition(command: Command) -> Command:
+    """Drops latent dynamics if they would ignore or reject one of the command's settings."""
+    config = command.config
+    if not config.network.num_latent_steps or "network.latent_steps" in command.given:
+        return command
+    if name := command.trigger("motion"):
+        reason = f"the command sets {name}: {COUPLINGS['motion'].effect}"
+    elif any(latent_dynamics_problems(config)):
+        reason = "latent dynamics cannot be trained with the command's settings of reanalyze"
+    else:
+        return command
+    return command.choose({"network.latent_steps": 0}, reason)
 
 
 def _is_short(config: Config) -> bool:
@@ -222,9 +238,8 @@ def _inherited(config: Config) -> Settings:
     if (source := _source(config)) is None:
         return {}
     settings: Settings = {"targets.discount": source.targets.discount}
-    if steps := source.network.num_latent_steps:
-        settings["network.latent_steps"] = steps
-    for name in _WIDTHS if config.network.size is None else ():
+    widths = _WIDTHS if config.network.size is None else ()
+    for name in ("latent_steps", *widths):
         if hasattr(source.network, name):
             settings[f"network.{name}"] = getattr(source.network, name)
     return settings
