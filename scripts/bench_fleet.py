@@ -47,9 +47,9 @@ BREAKOUT = "env=atari env.game=breakout"
 TASKS = {
     "go": Task("env=open_spiel env.game='go(board_size=9)'", 120, Costs(3e-3, 3e-3, 0, 2e-5), 8),
     "chess": Task("env=open_spiel env.game=chess", 340, Costs(4e-3, 4e-3, 0, 4e-5), 8),
-    "atari": Task(BREAKOUT, 300, Costs(2e-4, 1e-3, 2e-5, 4e-5), 0, 1.2e-3),
-    "atari_search": Task(
-        f"{BREAKOUT} network.latent_steps=3", 300, Costs(4e-4, 1e-3, 3e-5, 4e-5), 4, 8e-4
+    "atari": Task(BREAKOUT, 300, Costs(4e-4, 1e-3, 3e-5, 4e-5), 4, 8e-4),
+    "atari_motion": Task(
+        f"{BREAKOUT} network.latent_steps=0", 300, Costs(2e-4, 1e-3, 2e-5, 4e-5), 0, 1.2e-3
     ),
     "grid": Task("env=gym env.id=suite.grid_games:Snake-v0", 100, Costs(3e-4, 6e-4, 3e-4, 4e-5), 4),
 }

@@ -91,7 +91,7 @@ def main() -> None:
         builder = Builder.of(load_config(run_folder(run)))
         network = builder.network()
         if not isinstance(network, SpriteNetwork):
-            parser.error(f"{run} does not read sprites")
+            parser.error(f"{run} predicts no motion; train on sprites with network.latent_steps=0")
         weights, _ = acting_weights(open_checkpoint(run_folder(run)), builder)
         network.load_state_dict(weights)
         played = play(run, arguments.steps)

@@ -30,6 +30,7 @@ COMMON = (
 )
 needs_atari = pytest.mark.skipif(not importlib.util.find_spec("ale_py"), reason="needs ale_py")
 IMAGES = f"env=gym env.id=Images env.factory={__name__}:images"
+DROPS = "env=gym env.id=tests.sprites.games:Drops-v0 algorithm=muzero"
 FAMILIES = {
     "mlp": "experiment=tictactoe",
     "mlp_continuous": "experiment=pendulum",
@@ -60,7 +61,8 @@ DERIVED = {
     "seats": ("SeatNetwork", f"{GAME}=leduc_poker"),
     "grid": ("GridNetwork", "env=minatar algorithm=muzero reanalyze=off"),
     "table": ("TableNetwork", f"env=gym env.id={TOUR} algorithm=muzero reanalyze=off"),
-    "sprites": ("SpriteNetwork", "env=gym env.id=tests.sprites.games:Drops-v0 algorithm=muzero"),
+    "sprites": ("SpriteNetwork", f"{DROPS} network.latent_steps=0"),
+    "latent_sprites": ("LearnedStateNetwork", DROPS),
     "board_with_passes": ("BoardNetwork", f"{GAME}=go env.parameters.board_size=5"),
     "grid_imagined": ("GridNetwork", "env=minatar algorithm=muzero"),
     # Attention with a learned bias, whose CUDA kernels pad 5 rows but not 16.

@@ -37,9 +37,8 @@ CAPTURED = {
     "tiles": f"env=gym env.id=tests.grids.games:GridWalk-v0 env.kwargs.form=image {ON_GPU}",
     "table": f"env=gym env.id=muzero.envs.problems:muzero/Tour-v0 algorithm=muzero {ON_GPU}",
     "atari": "env=atari env.game=qbert learner.batch_size=4 env.sprites=false",
-    "sprites": f"env=gym env.id=tests.sprites.games:Drops-v0 {ON_GPU}",
-    "latent_sprites": f"env=gym env.id=tests.sprites.games:Drops-v0 {ON_GPU} "
-    "network.latent_steps=3",
+    "sprites": f"env=gym env.id=tests.sprites.games:Drops-v0 {ON_GPU} network.latent_steps=0",
+    "latent_sprites": f"env=gym env.id=tests.sprites.games:Drops-v0 {ON_GPU}",
     "seats": f"env=open_spiel env.game=kuhn_poker {ON_GPU}",
     "glimpse": f"env=atari env.game=pong network.encoder=glimpse algorithm=action_values {ATARI}",
     "pong": f"experiment=pong {ATARI} learner.frames_on_device=false",

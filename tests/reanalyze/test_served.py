@@ -16,11 +16,10 @@ from reanalyze import imagine
 from tests.train.layouts import resolved
 
 pytestmark = pytest.mark.medium
+IMAGINING = "grid", "grid reanalyze.graph_simulations=16", "table", "sprites network.latent_steps=0"
 
 
-@pytest.fixture(
-    scope="module", params=["grid", "grid reanalyze.graph_simulations=16", "table", "sprites"]
-)
+@pytest.fixture(scope="module")
 def run(request):
     layout, _, own = request.param.partition(" ")
     builder = Builder.of(resolved(layout, f"reanalyze.batch_size=64 selfplay.num_games=8 {own}"))
@@ -61,6 +60,7 @@ def served(builder, weights):
         server.close()
 
 
+@pytest.mark.parametrize("run", IMAGINING, indirect=True)
 def test_batched_first_visits_change_no_target(run, monkeypatch):
     builder, weights, replay = run
     imagining = replace(builder.config.reanalyze, graph_simulations=0)
@@ -77,13 +77,17 @@ def test_batched_first_visits_change_no_target(run, monkeypatch):
     assert_close(batched, refresher.refresh(positions))
 
 
+@pytest.mark.parametrize("run", [*IMAGINING, "sprites"], indirect=True)
 def test_server_makes_the_targets_and_the_moves_of_a_local_model(run):
     builder, weights, replay = run
     local = builder.refresher()
     local.model.load(weights, 1)
     with served(builder, weights) as model:
         remote = builder.refresher(model)
-        for positions in (replay.episodes(64)[1], replay.roots(replay.starts(64))):
+        leases = [replay.episodes(64)[1]]
+        if not builder.config.network.num_latent_steps:  # latent dynamics imagine no episodes
+            leases.append(replay.roots(replay.starts(64)))
+        for positions in leases:
             assert_close(local.refresh(positions), remote.refresh(positions))
 
         players = [builder.selfplay(model=each) for each in (local.model, model)]

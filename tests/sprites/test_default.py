@@ -29,6 +29,25 @@ def test_flat_screens_get_sprites_and_refreshed_returns(command):
     config = adapted(command)
     assert (algorithm_of(config).name, config.network.kind) == ("muzero", "sprites")
     assert config.env.sprites and config.reanalyze.imagines
+    assert config.network.latent_steps == 3
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    ("setting", "latent_steps"),
+    [
+        ("reanalyze=off", 0),
+        ("reanalyze.min_trust=0.5", 0),
+        ("reanalyze.imagined_per_sample=10", 0),
+        ("reanalyze.horizon=4", 0),
+        ("network.other_sprites_weight=0.5", 0),
+        ("reanalyze.min_trust=1", 3),
+        ("reanalyze.imagined_per_sample=12", 3),
+        ("network.latent_steps=1 reanalyze.imagined_per_sample=10", 1),
+    ],
+)
+def test_settings_for_the_model_of_motion_keep_their_effect(setting, latent_steps):
+    assert layouts.resolved("sprites", setting).network.latent_steps == latent_steps
 
 
 @pytest.mark.parametrize(
