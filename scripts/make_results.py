@@ -8,7 +8,7 @@ every agent that ran these groups of tasks with this budget. `<!-- generated: ga
 `<!-- generated: seats -->` show all runs of games with several players (or those of the groups that
 follow `games`), and `<!-- generated: good -->` the source of each good score.
 `<!-- generated: open_spiel -->` sorts that group's games by their points.
-`<!-- generated: atari_100k KIND -->` shows that benchmark's `games`, `aggregates` or `ablation`.
+`<!-- generated: atari_100k KIND -->` shows its `games`, `aggregates`, `ablation` or `search`.
 `--figure` also plots the small tasks of one player.
 """
 
@@ -120,8 +120,6 @@ def all_runs(runs: list[Run]) -> str:
     if any(run["task"] in GROUPS["atari_100k"] for run in runs):
         summaries["Atari games"] = atari_rows(runs, "games")
         summaries["Atari ablations"] = atari_rows(runs, "ablation")
-    if any(run["agent"] == "latent_dynamics" for run in runs):
-        summaries["Atari with search in training"] = atari_rows(runs, "search")
     return appendix(runs, summaries)
 
 

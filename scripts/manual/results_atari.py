@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import Any
 
 import numpy as np
+import numpy.typing as npt
 from suite.atari import GAMES, RESAMPLES, TUNING_GAMES
 
 from muzero.cli.evaluate.atari import published_figures
@@ -11,8 +12,11 @@ from muzero.evaluation.aggregate import STATISTICS, interval_over_games
 from muzero.evaluation.atari_scores import human_normalised, published_agents, reference_scores
 
 Run = dict[str, Any]
+Scores = dict[str, list[float]]
+"""A value for each seed, by game."""
 AGGREGATES = {"mean": "Mean", "median": "Median", "iqm": "Interquartile mean"}
-BUDGETS = {"ray": "500000steps"}
+BUDGETS = {"ray": "500000steps", "motion_ray": "500000steps"}
+MODELS = {"muzero": "Trainer", "motion": "Model of motion"}
 COMPARED = ("SPR", "MuZero", "EfficientZero")
 
 
@@ -24,9 +28,9 @@ def atari_rows(runs: list[Run], kind: str) -> list[list[str]]:
     return tables[kind](runs)
 
 
-def _by_game(runs: list[Run], agent: str = "muzero", name: str = "score") -> dict[str, list[float]]:
+def _by_game(runs: list[Run], agent: str = "muzero", name: str = "score") -> Scores:
     """Returns a measurement of each seed, for the games that have it."""
-    found: dict[str, list[float]] = {}
+    found: Scores = {}
     for run in sorted(runs, key=lambda run: GAMES[run["task"]]):
         if run["agent"] == agent and name in run:
             found.setdefault(GAMES[run["task"]], []).append(run[name])
@@ -37,26 +41,41 @@ def _cell(scores: Iterable[float]) -> str:
     return "; ".join(f"{x:,.0f}" if abs(x) >= 100 else f"{x:z.1f}" for x in scores)
 
 
+def _name(game: str) -> str:
+    return f"`{game}`" + " (tuning)" * (game in TUNING_GAMES)
+
+
+def _normalised(scores: Scores, games: list[str]) -> list[npt.NDArray[np.float64]]:
+    return [np.array([human_normalised(game, x) for x in scores[game]]) for game in games]
+
+
+def _models(runs: list[Run]) -> dict[str, Scores]:
+    """Returns the scores of each model of sprites that has any, by its title."""
+    found = {title: _by_game(runs, agent) for agent, title in MODELS.items()}
+    return {title: scores for title, scores in found.items() if scores}
+
+
 def _games(runs: list[Run]) -> list[list[str]]:
     (spr,) = (agent.scores for agent in published_agents() if agent.name == "SPR")
     assert spr is not None
-    seconds = _by_game(runs, name="seconds")
-    constant = _by_game(runs, "random", "score_of_constant")
-    rows = [["Game", "Trainer", "SPR", "Human", "CPU minutes", "Constant", "Action values"]]
+    models = _models(runs)
     pixels = _by_game(runs, "action_values")
-    scores = _by_game(runs)
-    for game in sorted(scores | pixels):
-        name = f"`{game}`" + " (tuning)" * (game in TUNING_GAMES)
-        minutes = [max(seconds[game]) / 60] if game in seconds else []
-        cells = scores.get(game, []), [spr[game]], [reference_scores(game)["human"]], minutes
-        rows.append(
-            [name, *map(_cell, cells), *(_cell(x.get(game, [])) for x in (constant, pixels))]
-        )
-    return rows
+    games = sorted(set(pixels).union(*models.values()))
+    seconds = _by_game(runs, name="seconds")
+    columns = models | {
+        "SPR": {game: [spr[game]] for game in games},
+        "Human": {game: [reference_scores(game)["human"]] for game in games},
+        "CPU minutes of the trainer": {game: [max(x) / 60] for game, x in seconds.items()},
+        "Constant": _by_game(runs, "random", "score_of_constant"),
+        "Action values": pixels,
+    }
+    rows = [[_name(game), *(_cell(x.get(game, ())) for x in columns.values())] for game in games]
+    return [["Game", *columns], *rows]
 
 
 def _aggregates(runs: list[Run]) -> list[list[str]]:
-    scores = _by_game(runs)
+    """Compares the model that has played the most games with published agents."""
+    agent, scores = max(_models(runs).items(), key=lambda x: len(x[1]), default=("", {}))
     pixels = _by_game(runs, "action_values")
     unseen = [game for game in scores if game not in TUNING_GAMES]
     rows = [["Games", "Agent", *AGGREGATES.values()]]
@@ -66,14 +85,14 @@ def _aggregates(runs: list[Run]) -> list[list[str]]:
     ):
         if not games:
             continue
-        own = [np.array([human_normalised(game, x) for x in scores[game]]) for game in games]
-        rows.append([title, "Trainer"])
+        own = _normalised(scores, games)
+        rows.append([title, agent])
         for name in AGGREGATES:
             statistic, rng = STATISTICS[name], np.random.default_rng(0)
             low, high = interval_over_games(own, statistic, rng, num_resamples=RESAMPLES)
             rows[-1].append(f"{statistic(own):z.2f} ({low:z.2f} to {high:z.2f})")
         if pixels.keys() >= set(games):
-            theirs = [np.array([human_normalised(game, x) for x in pixels[game]]) for game in games]
+            theirs = _normalised(pixels, games)
             rows.append(
                 ["", "Action values", *(f"{STATISTICS[x](theirs):z.2f}" for x in AGGREGATES)]
             )
@@ -85,11 +104,15 @@ def _aggregates(runs: list[Run]) -> list[list[str]]:
 def _ablation(runs: list[Run]) -> list[list[str]]:
     columns = {
         "Trainer": _by_game(runs),
-        "Without search": _by_game(runs, name="score_without_search"),
+        "Evaluated without search": _by_game(runs, name="score_without_search"),
         "Without the model": _by_game(runs, "no_model"),
-        "Without reanalyze": _by_game(runs, "no_reanalyze"),
+        "With Muon": _by_game(runs, "latent_dynamics"),
         "Sticky actions": _by_game(runs, "sticky"),
         "500,000 steps on Ray": _by_game(runs, "ray"),
+        MODELS["motion"]: _by_game(runs, "motion"),
+        "Motion, without reanalyze": _by_game(runs, "no_reanalyze"),
+        "Motion, sticky actions": _by_game(runs, "motion_sticky"),
+        "Motion, 500,000 steps on Ray": _by_game(runs, "motion_ray"),
     }
     columns = {title: scores for title, scores in columns.items() if scores}
     rows = [["Game", *columns]]
@@ -101,17 +124,11 @@ def _ablation(runs: list[Run]) -> list[list[str]]:
 
 def _search(runs: list[Run]) -> list[list[str]]:
     """Compares training with and without a search, in the games that have both."""
-    agents = _by_game(runs), _by_game(runs, "latent_dynamics")
+    agents = [_by_game(runs, agent) for agent in MODELS]
     games = sorted(agents[0].keys() & agents[1].keys())
-    rows = [["Game", "Trainer", "With `network.latent_steps=3`"]]
-    for game in games:
-        name = f"`{game}`" + " (tuning)" * (game in TUNING_GAMES)
-        rows.append([name, *(_cell(scores[game]) for scores in agents)])
-
-    normalised = [
-        [np.array([human_normalised(game, x) for x in scores[game]]) for game in games]
-        for scores in agents
-    ]
+    rows = [["Game", *MODELS.values()]]
+    rows += [[_name(game), *(_cell(scores[game]) for scores in agents)] for game in games]
     for name in ("mean", "median"):
-        rows.append([f"Normalized {name}", *(f"{STATISTICS[name](x):z.2f}" for x in normalised)])
+        figures = (STATISTICS[name](_normalised(scores, games)) for scores in agents)
+        rows.append([f"Normalized {name}", *(f"{x:z.2f}" for x in figures)])
     return rows

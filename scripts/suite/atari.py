@@ -15,10 +15,13 @@ from muzero.evaluation.atari_scores import benchmark_games, reference_scores
 from suite import scoring
 from suite.task import Agent, Good, Job, Result, Task
 
-TUNING_GAMES = ("assault", "boxing", "breakout", "ms_pacman", "pong", "qbert")
+TUNING_GAMES = (
+    *("assault", "boxing", "breakout", "crazy_climber"),
+    *("gopher", "ms_pacman", "pong", "qbert"),
+)
 """The only games on which settings of the benchmark may be chosen."""
 SEED = 3
-"""The benchmark's seed. Settings were chosen with seeds 0 and 1."""
+"""The benchmark's seed. Settings were chosen with seeds 0 to 2."""
 STEPS, EPISODES, RESAMPLES = 100_000, 20, 10_000
 MOST_IDLE_STEPS = 1_000
 """A constant policy stops after this many steps without a reward, since many games wait forever."""

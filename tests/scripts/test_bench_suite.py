@@ -89,14 +89,17 @@ def test_atari_tables_compare_with_published_agents_on_the_same_games(tmp_path):
 
 def test_search_in_training_is_compared_on_the_games_that_have_both(tmp_path):
     page = tmp_path / "page.md"
-    page.write_text("Text.\n")
+    page.write_text(
+        "".join(f"<!-- generated: atari_100k {x} -->\n\n\n" for x in ("search", "aggregates"))
+    )
     page.with_suffix(".jsonl").touch()
-    save(tmp_path, "Pong100k", "muzero", 1, 14.6)
+    save(tmp_path, "Pong100k", "motion", 1, 14.6)
     save(tmp_path, "Freeway100k", "muzero", 1, 14.8)
-    save(tmp_path, "Freeway100k", "latent_dynamics", 1, 29.6)  # a human's score
+    save(tmp_path, "Freeway100k", "motion", 1, 29.6)  # a human's score
     assert make_results("--page", page, "--add", tmp_path) == ""
     rows = "| --- |\n| `freeway` | 14.8 | 29.6 |\n| Normalized mean | 0.50 | 1.00 |"
-    assert rows in (tmp_path / "runs.md").read_text()
+    assert rows in page.read_text()
+    assert "| 2 of 26 | Model of motion | 1.00 " in page.read_text()
 
 
 def test_games_of_different_lengths_get_their_own_rows(tmp_path):

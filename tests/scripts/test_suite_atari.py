@@ -45,7 +45,7 @@ def test_report_of_sprs_scores_has_sprs_aggregates(command, tmp_path, capsys):
     assert "at most 99,968 steps and 10.0 CPU minutes" in whole and "INCOMPLETE" not in whole
     assert "over 26 of 57 games" in whole and "\n  mean 0.616 " in whole
     assert "SPR: mean 0.616, median 0.396, IQM 0.337 over 26" in whole
-    assert "over 20 of 57 games" in unseen and "\nqbert" in whole and "\nqbert" not in unseen
+    assert "over 18 of 57 games" in unseen and "\nqbert" in whole and "\nqbert" not in unseen
     assert len(list(tmp_path.glob("steps/atari_100k_muzero*.png"))) == 2
 
 
