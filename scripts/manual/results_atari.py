@@ -106,7 +106,7 @@ def _ablation(runs: list[Run]) -> list[list[str]]:
         "Trainer": _by_game(runs),
         "Evaluated without search": _by_game(runs, name="score_without_search"),
         "Without the model": _by_game(runs, "no_model"),
-        "With Muon": _by_game(runs, "latent_dynamics"),
+        "AdamW": _by_game(runs, "adamw"),
         "Sticky actions": _by_game(runs, "sticky"),
         "500,000 steps on Ray": _by_game(runs, "ray"),
         MODELS["motion"]: _by_game(runs, "motion"),

@@ -12,8 +12,6 @@ selfplay:
   epsilon: 0.0
 
 learner:
-  # Muon learns Boxing half as fast from these noisy returns.
-  optimizer: adamw
   batch_size: 32
   learning_rate: 3e-3
   # The last data are the best.
@@ -23,7 +21,7 @@ learner:
   imagination_weight: 1.0
 
 reanalyze:
-  # Imagined episodes lack new sprites, so reanalyze refreshes stored ones only.
+  # No model predicts where new sprites appear, so reanalyze refreshes stored episodes only.
   min_trust: 1.0
   recent_fraction: 0.3
   imagined_per_sample: 24
