@@ -287,7 +287,8 @@ class SpritesConfig(NetworkConfig):
     """Factors that the advantages of all actions share, since actions combine a few buttons."""
     latent_steps: int = limited(0, Range(0, 16))
     """Above 0, the transition works on a learned state, and training unrolls it for this many
-    steps. Self-play and reanalyze then search it. With 0, it predicts how each sprite moves."""
+    steps. Self-play and reanalyze then search it. With 0, it predicts how each sprite moves.
+    New runs choose 3."""
     reward_unit: float = limited(0.25, POSITIVE)
     """The reward that an output of 1 of the transition stands for."""
     brightness_unit: float = limited(0.05, POSITIVE)

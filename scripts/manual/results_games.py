@@ -80,7 +80,7 @@ def seats_rows(runs: list[Run]) -> list[list[str]]:
 
 def _percentages(points: list[float | None]) -> str:
     if all(x is None for x in points):
-        return "not run"
+        return ""
     return "; ".join("not run" if x is None else f"{100 * x:.0f} %" for x in points)
 
 
