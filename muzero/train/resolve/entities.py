@@ -112,13 +112,11 @@ def _fit_transition(command: Command) -> Command:
     config = command.config
     if not config.network.num_latent_steps or "network.latent_steps" in command.given:
         return command
-    if name := command.trigger("motion"):
-        reason = f"the command sets {name}: {COUPLINGS['motion'].effect}"
-    elif any(latent_dynamics_problems(config)):
-        reason = "latent dynamics cannot be trained with the command's settings of reanalyze"
-    else:
+    coupled = command.coupled("motion")
+    if coupled is None and not any(latent_dynamics_problems(config)):
         return command
-    return command.choose({"network.latent_steps": 0}, reason)
+    reason = "latent dynamics would ignore or reject a setting of the command"
+    return (coupled or command).choose({"network.latent_steps": 0}, reason)
 
 
 def _is_short(config: Config) -> bool:
