@@ -42,7 +42,7 @@ def saved_result(job: Job, directory: Path) -> Result | None:
 def run_all(
     jobs: Sequence[Job], directory: Path, num_concurrent: int, launch: Launch = launch_here
 ) -> None:
-    """Runs the jobs that have no result. An interrupted job starts again from the beginning."""
+    """Runs the jobs that have no result. An interrupted training starts from the beginning."""
     missing = [job for job in jobs if saved_result(job, directory) is None]
     pool = ThreadPoolExecutor(num_concurrent)
     try:

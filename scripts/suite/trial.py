@@ -1,5 +1,6 @@
 """Trains one agent on one task, and measures its CPU time without imports and evaluations."""
 
+import json
 import os
 import shutil
 import time
@@ -16,6 +17,7 @@ from muzero.host.literal import quote
 from muzero.metrics import read_rows
 from muzero.runs import Run
 from muzero.runtime.signals import was_asked_to_end
+from suite import provenance
 from suite.task import Job, Result, Task, registered_id
 
 Policy = Callable[[Any, Mapping[str, Any]], Any]
@@ -23,6 +25,8 @@ Step = tuple[Any, Mapping[str, Any]]
 """An observation and its `info`."""
 NUM_POINTS = 4
 """Points of a baseline's learning curve. All but the last use a fifth of the episodes."""
+TRAINED_FILE = "trained.json"
+"""Marks a finished training, since scoring it can take longer and may be interrupted."""
 
 
 class Trial:
@@ -64,21 +68,45 @@ class Trial:
 
     def train(self, *own: str, callbacks: Sequence[muzero.Callback] = ()) -> Result:
         """Trains with `settings(*own)`, and returns the run's costs, curve and scores."""
-        from muzero.learner.pace import Pace  # imports torch, which a report does not need
-
-        shutil.rmtree(self.run_dir, ignore_errors=True)
-        start = _cpu_seconds()
-        # `runtime.minutes` then counts CPU time, which other jobs cannot use up.
-        with patch("muzero.learner.learner.Pace", partial(Pace, clock=time.process_time)):
-            run = muzero.train(*self.settings(*own), callbacks=callbacks)
-        if was_asked_to_end():
-            raise SystemExit("the run was interrupted, so it has no result")
-        *earlier, last = _points(run, _cpu_seconds() - start)
-        scores = self.task.score(self, run)
+        settings = self.settings(*own)
+        # A callback has to see the training, so it cannot use an earlier one.
+        points = None if callbacks else self._trained_before(settings)
+        *earlier, last = points or self._train(settings, callbacks)
+        scores = self.task.score(self, Run(self.run_dir))
         last |= {"score": scores.get("score")}
         curve = [point for point in (*earlier, last) if point["score"] is not None]
         costs = {name: last[name] for name in ("env_steps", "seconds", "learner_steps")}
         return costs | scores | {"curve": curve}
+
+    def _train(self, settings: list[str], callbacks: Sequence[muzero.Callback]) -> list[Result]:
+        """Trains from the beginning, and returns the points of the curve."""
+        from muzero.learner.pace import Pace  # imports torch, which a report does not need
+
+        shutil.rmtree(self.run_dir, ignore_errors=True)
+        commit = provenance.commit()
+        start = _cpu_seconds()
+        # `runtime.minutes` then counts CPU time, which other jobs cannot use up.
+        with patch("muzero.learner.learner.Pace", partial(Pace, clock=time.process_time)):
+            run = muzero.train(*settings, callbacks=callbacks)
+        if was_asked_to_end():
+            raise SystemExit("the run was interrupted, so it has no result")
+        points = _points(run, _cpu_seconds() - start)
+
+        unfinished = self.run_dir / f"{TRAINED_FILE}.partial"
+        unfinished.write_text(json.dumps({"settings": settings, "commit": commit, "curve": points}))
+        unfinished.replace(self.run_dir / TRAINED_FILE)
+        return points
+
+    def _trained_before(self, settings: list[str]) -> list[Result] | None:
+        """Returns the points of a finished training with the same settings and code, if any."""
+        path = self.run_dir / TRAINED_FILE
+        commit = provenance.commit()
+        if not path.is_file() or commit is None or commit.endswith("-dirty"):
+            return None
+        saved = json.loads(path.read_text())
+        return (
+            saved["curve"] if (saved["settings"], saved["commit"]) == (settings, commit) else None
+        )
 
     def make_env(self) -> gymnasium.Env[Any, Any]:
         """Creates the task's environment."""

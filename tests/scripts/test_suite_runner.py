@@ -7,10 +7,12 @@ import subprocess
 import sys
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import gymnasium
 import pytest
 
+import muzero
 from muzero.config.algorithms import algorithm_of
 from muzero.config.compose import compose_unchecked
 from muzero.config.store import load_config
@@ -180,6 +182,36 @@ def test_each_kind_of_task_is_trained_and_scored(
     assert result["algorithm"] == algorithm_of(load_config(job.run_dir(tmp_path))).name
     has_matches = f"{job.task}, {job.agent}_5: " in capsys.readouterr().out
     assert has_matches == (suite.tasks.TASKS[job.task].tournament is not None)
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    ("commits", "settings", "num_trainings"),
+    [
+        (("a", "a"), [], 1),
+        (("a", "a"), ["learner.num_steps=5"], 2),
+        (("a", "b"), [], 2),
+        (("a-dirty", "a-dirty"), [], 2),
+    ],
+)
+def test_interrupted_scoring_keeps_a_training_of_the_same_code_and_settings(
+    suite, monkeypatch, tmp_path, commits, settings, num_trainings
+):
+    train = Mock(wraps=muzero.train)
+    monkeypatch.setattr(muzero, "train", train)
+    score = Mock(side_effect=[KeyboardInterrupt, {"score": 1.0}])
+    task = suite.task.Task("experiment=tictactoe evaluation=none", score, {})
+
+    def run(commit, *more):
+        monkeypatch.setattr(suite.trial.provenance, "commit", lambda: commit)
+        job = suite.task.Job("Game", "muzero", "steps", 1, (*SMOKE.split(), *more))
+        return suite.trial.Trial(job, task, tmp_path / "run").train()
+
+    with pytest.raises(KeyboardInterrupt):
+        run(commits[0])
+    result = run(commits[1], *settings)
+    assert train.call_count == num_trainings
+    assert result["score"] == 1.0 and result["learner_steps"] == 6 - len(settings)
 
 
 @pytest.mark.slow
