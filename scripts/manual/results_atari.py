@@ -5,7 +5,7 @@ from typing import Any
 
 import numpy as np
 import numpy.typing as npt
-from suite.atari import GAMES, RESAMPLES, TUNING_GAMES
+from suite.atari import GAMES, RESAMPLES, TUNING_GAMES, TUNING_SEED
 
 from muzero.cli.evaluate.atari import published_figures
 from muzero.evaluation.aggregate import STATISTICS, interval_over_games
@@ -75,6 +75,7 @@ def _games(runs: list[Run]) -> list[list[str]]:
 
 def _aggregates(runs: list[Run]) -> list[list[str]]:
     """Compares the model that has played the most games with published agents."""
+    runs = [run for run in runs if (run["agent"], run["seed"]) != ("muzero", TUNING_SEED)]
     agent, scores = max(_models(runs).items(), key=lambda x: len(x[1]), default=("", {}))
     pixels = _by_game(runs, "action_values")
     unseen = [game for game in scores if game not in TUNING_GAMES]

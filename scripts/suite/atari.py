@@ -20,8 +20,10 @@ TUNING_GAMES = (
     *("gopher", "ms_pacman", "pong", "qbert"),
 )
 """The only games on which settings of the benchmark may be chosen."""
-SEED = 3
-"""The benchmark's seed. Only the model and its optimizer were chosen with it."""
+SEED = 4
+"""The benchmark's seed, with which nothing was chosen."""
+TUNING_SEED = 3
+"""It chose latent dynamics and their optimizer, after the model of motion had been scored."""
 STEPS, EPISODES, RESAMPLES = 100_000, 20, 10_000
 MOST_IDLE_STEPS = 1_000
 """A constant policy stops after this many steps without a reward, since many games wait forever."""

@@ -87,6 +87,16 @@ def test_atari_tables_compare_with_published_agents_on_the_same_games(tmp_path):
     assert text.endswith("| --- |\n| `pong` | 14.6 | 13.6 | -3.0 |\n\n")
 
 
+def test_atari_aggregates_leave_out_the_tuning_seed(tmp_path):
+    page = tmp_path / "page.md"
+    page.write_text("<!-- generated: atari_100k aggregates -->\n\n")
+    page.with_suffix(".jsonl").touch()
+    save(tmp_path, "Freeway100k", "muzero", 3, 29.6)  # a human's score
+    save(tmp_path, "Freeway100k", "muzero", 4, 14.8)
+    assert make_results("--page", page, "--add", tmp_path) == ""
+    assert "| 1 of 26 | Trainer | 0.50 " in page.read_text()
+
+
 def test_search_in_training_is_compared_on_the_games_that_have_both(tmp_path):
     page = tmp_path / "page.md"
     page.write_text(

@@ -51,7 +51,7 @@ def test_report_of_sprs_scores_has_sprs_aggregates(command, tmp_path, capsys):
 
 def test_benchmark_does_not_run_a_tuning_seed(command):
     jobs = command.jobs_of(command.parse(["atari_100k", "--agents", "muzero"]))
-    assert [job.seed for job in jobs if job.agent == "muzero"] == [3] * 26
+    assert [job.seed for job in jobs if job.agent == "muzero"] == [4] * 26
 
 
 def test_report_names_the_missing_games(command, tmp_path, capsys):
