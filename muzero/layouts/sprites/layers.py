@@ -23,6 +23,9 @@ SCREEN_GAIN = 0.3
 """Scales the view of the screen, whose clock and score make returns easy to memorize."""
 OWN_GAIN = 0.3
 """Scales the terms of the avatar and the views, which would otherwise drown those of the rows."""
+PATCH_SIDE = 2
+PATCH_GAIN = 12.0
+"""A change of the scenery covers a small part of a cell, so its brightness is scaled up by this."""
 
 
 class PackedRows:
@@ -103,14 +106,45 @@ def row_features(rows: Tensor, avatars: Tensor) -> Tensor:
     return torch.cat(features).T
 
 
+class ScreenPatches(nn.Module):
+    """Learns the features of the scenery that the tracker does not list, such as holes or tiles.
+
+    All patches share the first layer, which overfits less than an MLP on the whole view.
+    """
+
+    def __init__(self, num_channels: int, size: int) -> None:
+        super().__init__()
+        self.patch = nn.Linear(PATCH_SIDE**2, num_channels)
+        self.output = nn.Linear(num_channels * (SCREEN_SIDE // PATCH_SIDE) ** 2, size)
+
+    def forward(self, screen: Tensor) -> Tensor:
+        """Maps views of the screen `[B, SCREEN_SIDE ** 2]` to `[B, D]`."""
+        count = SCREEN_SIDE // PATCH_SIDE
+        patches = screen.reshape(-1, count, PATCH_SIDE, count, PATCH_SIDE).transpose(2, 3)
+        features = self.patch(PATCH_GAIN * patches.flatten(3)).relu()
+        output: Tensor = self.output(features.flatten(1))
+        return output
+
+
 class SpriteSummary(nn.Module):
-    """One MLP for all rows, and a summary of their sum, the avatar and the views."""
+    """One MLP for all rows, and a summary of their sum, the avatar and the views.
+
+    Args:
+        view_channels: Features of each patch of the screen. With 0, the summary is linear in it.
+    """
 
     background: Tensor
     frequencies: Tensor
     usual_size: Tensor
 
-    def __init__(self, sprites: Sprites, num_actions: int, num_channels: int, size: int) -> None:
+    def __init__(
+        self,
+        sprites: Sprites,
+        num_actions: int,
+        num_channels: int,
+        size: int,
+        view_channels: int = 0,
+    ) -> None:
         super().__init__()
         self.register_buffer("background", torch.tensor(sprites.background), persistent=False)
         self.register_buffer("frequencies", 1 / torch.tensor([48.0, 24.0, 12.0]), persistent=False)
@@ -122,6 +156,7 @@ class SpriteSummary(nn.Module):
         self.pooled = nn.Linear(num_channels, size)
         self.own = nn.Linear(NUM_OWN_FEATURES + NEAR_SIDE**2 + SCREEN_SIDE**2, size)
         self.previous_action = nn.Embedding(num_actions + 1, size)
+        self.view = ScreenPatches(view_channels, size) if view_channels else None
         self.colour.weight.data *= 0.2
         self.previous_action.weight.data *= 0.02
 
@@ -136,7 +171,11 @@ class SpriteSummary(nn.Module):
         rows = self.first(row_features(raw, packed.repeat(parts.rows[:, 0])))
         rows += self.colour.weight.index_select(0, raw[:, table.COLOUR].long())
         action = self.previous_action(parts.previous_action[:, 0].long())
-        own = OWN_GAIN * (self.own(self._own_features(parts)) + action)
+        screen = parts.screen - self.background
+        screen = screen - screen.mean(1, keepdim=True)
+        own = OWN_GAIN * (self.own(self._own_features(parts, screen)) + action)
+        if self.view is not None:
+            own = own + OWN_GAIN * self.view(screen)
         if shift is not None:
             of_rows, of_summary = shift.split([rows.shape[1], own.shape[1]], 1)
             rows += packed.repeat(of_rows)
@@ -150,19 +189,18 @@ class SpriteSummary(nn.Module):
         """Returns the layer-normalized summaries `[B, D]` of frames."""
         return self.encode(table.split_frames(frames)).summary
 
-    def _own_features(self, parts: Parts[Tensor]) -> Tensor:
+    def _own_features(self, parts: Parts[Tensor], screen: Tensor) -> Tensor:
         avatar = parts.rows[:, 0]
         phases = (avatar[:, table.X : table.Y + 1, None] * self.frequencies).flatten(1)
         velocity = avatar[:, table.VX : table.VY + 1]
         size = avatar[:, table.WIDTH : table.HEIGHT + 1]
         bounded = [velocity, velocity / 8, parts.scroll / 4, 2 * avatar[:, table.LEAN, None]]
-        screen = parts.screen - self.background
         features = [
             *(phases.sin(), phases.cos(), torch.cat(bounded, 1).tanh()),
             (size - self.usual_size[0]) / self.usual_size[1],
             1.0 - avatar[:, table.VISIBLE, None],
             2 * (parts.near - parts.near.mean(1, keepdim=True)),
-            SCREEN_GAIN * (screen - screen.mean(1, keepdim=True)),
+            SCREEN_GAIN * screen,
         ]
         return torch.cat(features, 1)
 
