@@ -5,7 +5,7 @@ from typing import Any
 
 import numpy as np
 import numpy.typing as npt
-from suite.atari import GAMES, RESAMPLES, TUNING_GAMES, TUNING_SEED
+from suite.atari import GAMES, RESAMPLES, TUNING_GAMES
 
 from muzero.cli.evaluate.atari import published_figures
 from muzero.evaluation.aggregate import STATISTICS, interval_over_games
@@ -74,32 +74,35 @@ def _games(runs: list[Run]) -> list[list[str]]:
 
 
 def _aggregates(runs: list[Run]) -> list[list[str]]:
-    """Compares the model that has played the most games with published agents."""
-    runs = [run for run in runs if (run["agent"], run["seed"]) != ("muzero", TUNING_SEED)]
-    agent, scores = max(_models(runs).items(), key=lambda x: len(x[1]), default=("", {}))
-    pixels = _by_game(runs, "action_values")
-    unseen = [game for game in scores if game not in TUNING_GAMES]
     rows = [["Games", "Agent", *AGGREGATES.values()]]
-    for games, title in (
-        (list(scores), f"{len(scores)} of {len(GAMES)}"),
-        (unseen, f"{len(unseen)} without tuning"),
-    ):
-        if not games:
-            continue
-        own = _normalised(scores, games)
-        rows.append([title, agent])
-        for name in AGGREGATES:
-            statistic, rng = STATISTICS[name], np.random.default_rng(0)
-            low, high = interval_over_games(own, statistic, rng, num_resamples=RESAMPLES)
-            rows[-1].append(f"{statistic(own):z.2f} ({low:z.2f} to {high:z.2f})")
-        if pixels.keys() >= set(games):
-            theirs = _normalised(pixels, games)
-            rows.append(
-                ["", "Action values", *(f"{STATISTICS[x](theirs):z.2f}" for x in AGGREGATES)]
-            )
-        published = published_figures(games)
-        rows += [["", x, *(f"{published[x][name]:z.2f}" for name in AGGREGATES)] for x in COMPARED]
-    return rows
+    untuned = set(GAMES.values()) - set(TUNING_GAMES)
+    rows += _compared(runs, set(GAMES.values()), f"of {len(GAMES)}")
+    return rows + _compared(runs, untuned, "without tuning")
+
+
+def _compared(runs: list[Run], among: set[str], title: str) -> list[list[str]]:
+    """Compares the model that has played the most of these games with others, on the same games."""
+    agents = _models(runs)
+    first = max(agents, key=lambda agent: len(agents[agent].keys() & among), default="")
+    scores = agents.pop(first, {})
+    if not (games := [game for game in scores if game in among]):
+        return []
+
+    own = _normalised(scores, games)
+    rows = [[f"{len(games)} {title}", first]]
+    for name in AGGREGATES:
+        statistic = STATISTICS[name]
+        rng = np.random.default_rng(0)
+        low, high = interval_over_games(own, statistic, rng, num_resamples=RESAMPLES)
+        rows[0].append(f"{statistic(own):z.2f} ({low:z.2f} to {high:z.2f})")
+
+    agents["Action values"] = _by_game(runs, "action_values")
+    for agent, theirs in agents.items():
+        if theirs.keys() >= set(games):
+            normalised = _normalised(theirs, games)
+            rows.append(["", agent, *(f"{STATISTICS[x](normalised):z.2f}" for x in AGGREGATES)])
+    published = published_figures(games)
+    return rows + [["", x, *(f"{published[x][y]:z.2f}" for y in AGGREGATES)] for x in COMPARED]
 
 
 def _ablation(runs: list[Run]) -> list[list[str]]:
@@ -107,7 +110,8 @@ def _ablation(runs: list[Run]) -> list[list[str]]:
         "Trainer": _by_game(runs),
         "Evaluated without search": _by_game(runs, name="score_without_search"),
         "Without the model": _by_game(runs, "no_model"),
-        "AdamW": _by_game(runs, "adamw"),
+        "Without patches": _by_game(runs, "no_patches"),
+        "AdamW, without patches": _by_game(runs, "adamw"),
         "Sticky actions": _by_game(runs, "sticky"),
         "500,000 steps on Ray": _by_game(runs, "ray"),
         MODELS["motion"]: _by_game(runs, "motion"),
@@ -120,7 +124,7 @@ def _ablation(runs: list[Run]) -> list[list[str]]:
     for game in TUNING_GAMES:
         if any(game in scores for scores in columns.values()):
             rows.append([f"`{game}`", *(_cell(x.get(game, ())) for x in columns.values())])
-    return rows
+    return rows + _summary_rows(list(columns.values()), list(TUNING_GAMES))
 
 
 def _search(runs: list[Run]) -> list[list[str]]:
@@ -129,7 +133,17 @@ def _search(runs: list[Run]) -> list[list[str]]:
     games = sorted(agents[0].keys() & agents[1].keys())
     rows = [["Game", *MODELS.values()]]
     rows += [[_name(game), *(_cell(scores[game]) for scores in agents)] for game in games]
-    for name in ("mean", "median"):
-        figures = (STATISTICS[name](_normalised(scores, games)) for scores in agents)
-        rows.append([f"Normalized {name}", *(f"{x:z.2f}" for x in figures)])
+    return rows + _summary_rows(agents, games)
+
+
+def _summary_rows(columns: list[Scores], games: list[str]) -> list[list[str]]:
+    """Returns the normalized mean and median of each column that has all of the games."""
+    complete = [bool(games) and scores.keys() >= set(games) for scores in columns]
+    rows = []
+    for name in ("mean", "median") if any(complete) else ():
+        cells = (
+            f"{STATISTICS[name](_normalised(scores, games)):z.2f}" if is_complete else ""
+            for scores, is_complete in zip(columns, complete, strict=True)
+        )
+        rows.append([f"Normalized {name}", *cells])
     return rows

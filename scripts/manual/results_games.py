@@ -1,5 +1,6 @@
 """The records and tables of `make_results.py` for games with several players."""
 
+import re
 from collections.abc import Iterable
 from itertools import groupby
 from statistics import mean
@@ -61,7 +62,9 @@ def open_spiel_rows(runs: list[Run]) -> list[list[str]]:
         points = mean(100 * run["points"]["rollout:100"] for run in seeds)
         band = next(name for name, least in BANDS.items() if points >= least)
         minutes, _ = _method(seeds)
-        mark = "" if float(minutes) == games[game].minutes else f" ({minutes})"
+        mark = "" if float(minutes) == games[game].minutes else f" ({minutes} min)"
+        if episodes := re.search(r"--episodes (\d+)", seeds[0]["command"] or ""):
+            mark += "" if int(episodes[1]) == games[game].episodes else f" ({episodes[1]} games)"
         bands[band].append(f"`{game}` {points:.0f}{mark}")
     rows = [[name, str(len(found)), ", ".join(found)] for name, found in bands.items() if found]
     return [["Points", "Games", "Percentage in each"], *rows]

@@ -22,8 +22,6 @@ TUNING_GAMES = (
 """The only games on which settings of the benchmark may be chosen."""
 SEED = 4
 """The benchmark's seed, with which nothing was chosen."""
-TUNING_SEED = 3
-"""It chose latent dynamics and their optimizer, after the model of motion had been scored."""
 STEPS, EPISODES, RESAMPLES = 100_000, 20, 10_000
 MOST_IDLE_STEPS = 1_000
 """A constant policy stops after this many steps without a reward, since many games wait forever."""

@@ -87,16 +87,6 @@ def test_atari_tables_compare_with_published_agents_on_the_same_games(tmp_path):
     assert text.endswith("| --- |\n| `pong` | 14.6 | 13.6 | -3.0 |\n\n")
 
 
-def test_atari_aggregates_leave_out_the_tuning_seed(tmp_path):
-    page = tmp_path / "page.md"
-    page.write_text("<!-- generated: atari_100k aggregates -->\n\n")
-    page.with_suffix(".jsonl").touch()
-    save(tmp_path, "Freeway100k", "muzero", 3, 29.6)  # a human's score
-    save(tmp_path, "Freeway100k", "muzero", 4, 14.8)
-    assert make_results("--page", page, "--add", tmp_path) == ""
-    assert "| 1 of 26 | Trainer | 0.50 " in page.read_text()
-
-
 def test_search_in_training_is_compared_on_the_games_that_have_both(tmp_path):
     page = tmp_path / "page.md"
     page.write_text(
@@ -110,6 +100,8 @@ def test_search_in_training_is_compared_on_the_games_that_have_both(tmp_path):
     rows = "| --- |\n| `freeway` | 14.8 | 29.6 |\n| Normalized mean | 0.50 | 1.00 |"
     assert rows in page.read_text()
     assert "| 2 of 26 | Model of motion | 1.00 " in page.read_text()
+    untuned = page.read_text().partition("| 1 without tuning | Trainer | 0.50 ")[2]
+    assert "|  | Model of motion | 1.00 | 1.00 | 1.00 |" in untuned
 
 
 def test_games_of_different_lengths_get_their_own_rows(tmp_path):
@@ -144,9 +136,10 @@ def test_open_spiel_table_has_the_longest_run_of_every_game(tmp_path):
     for name, points in (("2min/hex", 0.9), ("5min/hex", 0.6), ("2min/nim", 0.75)):
         (tmp_path / name).mkdir(parents=True)
         result = {"points": {"rollout:100": points}, "overrides": []}
+        result["command"] = f"bench_suite.py --episodes {10 if points == 0.6 else 40}"
         (tmp_path / name / "learned_3.json").write_text(json.dumps(result))
     assert make_results("--page", page, "--add", tmp_path) == ""
-    rows = "| At least 75 % | 1 | `nim` 75 (2) |\n| At least 50 % | 1 | `hex` 60 |\n"
+    rows = "| At least 75 % | 1 | `nim` 75 (2 min) |\n| At least 50 % | 1 | `hex` 60 (10 games) |\n"
     assert f"{rows}| No result | 35 | `amazons`, " in page.read_text()
 
 

@@ -6,6 +6,7 @@ import torch
 
 from muzero.config.networks import SpritesConfig
 from muzero.layouts.sprites import table
+from muzero.layouts.sprites.layers import PATCH_GAIN, ScreenPatches
 from muzero.layouts.sprites.table import FRAME_SIZE, split_frames
 from muzero.layouts.sprites.tracker import SpriteTracker
 from muzero.network.base import NetworkSpec
@@ -67,3 +68,20 @@ def test_skipping_absent_rows_and_changing_the_unit_change_no_output(network, fr
     network.set_unit(torch.tensor(0.7))
     monkeypatch.setattr(torch.compiler, "is_compiling", lambda: True)
     torch.testing.assert_close(outputs(), expected, atol=1e-4, rtol=1e-4)
+
+
+def test_screen_patches_equal_a_strided_convolution():
+    layer = ScreenPatches(5, 7)
+    screens = torch.randn(3, 1, 12, 12, generator=torch.Generator().manual_seed(0))
+    kernel = layer.patch.weight.view(5, 1, 2, 2)
+    features = torch.conv2d(PATCH_GAIN * screens, kernel, layer.patch.bias, stride=2).relu()
+    expected = layer.output(features.permute(0, 2, 3, 1).flatten(1))
+    torch.testing.assert_close(layer(screens.flatten(1)), expected)
+
+
+def test_latent_state_depends_on_the_screen_patches(frames):
+    spec = NetworkSpec(observation_shape=(FRAME_SIZE,), num_actions=3, sprites=SPRITES)
+    config = SpritesConfig(transition="changes", latent_steps=3, view_channels=4)
+    network = make_network(config, spec, 0)
+    network.to_state(frames)[:, 0].sum().backward()
+    assert network.representation.view.patch.weight.grad.abs().sum() > 0
