@@ -83,6 +83,7 @@ nav:
       - extending.md
   - Results:
       - results.md
+      - other_results.md
       - All runs: runs.md
   - Reference:
       - commands.md

@@ -15,8 +15,8 @@ HEADER = """<!-- generated page -->
 `scripts/make_results.py` generates this page from `docs/results.jsonl`, and [Results](results.md)
 states the method. Each group of `scripts/suite/tasks.py` has a section. That file defines the
 tasks and agents, and says which tasks were used for tuning. The agent `muzero` is the trainer with
-whichever algorithm it chooses. **A run without a commit used the defaults of release 0.2.0 or
-earlier**, on an AMD EPYC or a slower Xeon. The times of runs on Ray omit the fleet's processes.
+whichever algorithm it chooses. **A run used the defaults of its commit**, which may differ from
+today's unless Results shows it. The times of runs on Ray omit the fleet's processes.
 *Without search* always describes the agent, and never its opponent.
 """
 COLUMNS = {

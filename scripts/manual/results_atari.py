@@ -69,6 +69,8 @@ def _games(runs: list[Run]) -> list[list[str]]:
         "Constant": _by_game(runs, "random", "score_of_constant"),
         "Action values": pixels,
     }
+    if not pixels:
+        del columns["Action values"]
     rows = [[_name(game), *(_cell(x.get(game, ())) for x in columns.values())] for game in games]
     return [["Game", *columns], *rows]
 

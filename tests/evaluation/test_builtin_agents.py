@@ -64,7 +64,7 @@ def test_othello_agent_beats_rollouts() -> None:
     player = load_player(run_folder("builtin:othello"))
     opponents = {"rollout:20": make_opponent("rollout:20", game)}
     (report,) = evaluate_opponents(player, opponents, game, games=16, max_opening_moves=4, seed=1)
-    assert report["wins"] >= 13  # it wins 95 %; see docs/results.md for the losses
+    assert report["wins"] >= 13  # it wins 95 %; see docs/other_results.md for the losses
 
 
 @pytest.mark.medium

@@ -23,7 +23,10 @@ from tests.promises.offered import MODULES
 DOCS = ROOT / "docs"
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 VECTOR_ACTIONS = "vector actions"
-PAGES_WITH_PATHS = ("methods.md", "architecture.md", "results.md", "speed.md", "systems.md")
+PAGES_WITH_PATHS = (
+    *("methods.md", "architecture.md", "results.md"),
+    *("other_results.md", "speed.md", "systems.md"),
+)
 
 
 def read(page: str) -> str:

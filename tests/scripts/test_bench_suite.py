@@ -54,6 +54,12 @@ def test_results_page_matches_the_recorded_runs():
     assert make_results("--check") == ""
 
 
+def test_every_recorded_run_has_an_exact_commit():
+    records = (SCRIPT.parents[1] / "docs" / "results.jsonl").read_text().splitlines()
+    commits = {json.loads(line).get("commit") for line in records}
+    assert commits and all(re.fullmatch("[0-9a-f]{8,}", str(commit)) for commit in commits)
+
+
 def test_generated_table_shows_every_seed(tmp_path):
     page = tmp_path / "page.md"
     page.write_text("<!-- generated: steps standard -->\n\n| stale |\n\nText.\n")
