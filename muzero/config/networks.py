@@ -205,8 +205,11 @@ class ResNetConfig(NetworkConfig):
     strided 3x3 ones; it is much cheaper, suits training on a CPU, and needs `downsample` of at
     least 4.
     """
-    layers: str = one_of("muzero", "efficientzero", default="muzero")
-    """With a latent transition: whose [layers](models.md#published-algorithms) to use."""
+    layers: str = one_of("muzero", "efficientzero", "efficientzero_small", default="muzero")
+    """With a latent transition: whose [layers](models.md#published-algorithms) to use.
+    `efficientzero_small` adapts EfficientZero's to small networks: BatchNorm shares its statistics
+    across the unroll, and each action has its own plane.
+    """
     head_channels: int = limited(8, AT_LEAST_1)
     """Channels of the 1x1 convolution at the start of each head."""
     head_hidden_size: int = limited(64, AT_LEAST_1)

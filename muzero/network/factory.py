@@ -41,7 +41,7 @@ def make_network(config: NetworkConfig, spec: NetworkSpec, seed: int) -> MuZeroN
             norm = config.projection_norm
             if norm == "auto":
                 norm = "batch" if getattr(config, "norm", None) == "batch" else "layer"
-            is_deep = getattr(config, "layers", None) == "efficientzero"
+            is_deep = getattr(config, "layers", "muzero") != "muzero"
             size = prod(network.projected_shape)
             network.simsiam = SimSiam(size, config.projection_size, norm, is_deep)
     return network

@@ -86,7 +86,7 @@ def _with_layers(plain: Callable[..., MuZeroNetwork]) -> Callable[..., MuZeroNet
     """Returns a function that builds what `network.layers` selects."""
 
     def build(config: Any, spec: NetworkSpec, **supports: Any) -> MuZeroNetwork:
-        chosen = efficientzero.build if config.layers == "efficientzero" else plain
+        chosen = plain if config.layers == "muzero" else efficientzero.build
         return chosen(config, spec, **supports)
 
     return build

@@ -15,6 +15,7 @@ from muzero.frozen.networks.value_prefix import ValuePrefixResNet
 from muzero.network.base import NetworkSpec, Unrolled
 from muzero.network.layers import ActionPlanes, ConvNorm, ResidualBlock, halve_gradient
 from muzero.network.resnet import ResNetNetwork, resnet_options
+from muzero.network.step_norm import StepNorm1d
 from muzero.network.support import Support
 from muzero.network.towers import Downsample, Towers
 
@@ -48,13 +49,18 @@ class IndexPlane(ActionPlanes):
 class EfficientZeroLayers(ResNetNetwork):
     """A `ResNetNetwork` without latent scaling, and with a residual block before its heads.
 
-    BatchNorm normalizes each unroll step separately.
+    Args:
+        is_original: Whether BatchNorm normalizes each unroll step separately and an action is one
+            plane, as in the authors' code. Small networks learn poorly with either: the steps
+            drift apart until no running statistics fit them, and Q-values stay nearly linear in
+            the action's index.
     """
 
-    shares_statistics = False
-
-    def __init__(self, spec: NetworkSpec, *, towers: Towers, **options: Any) -> None:
+    def __init__(
+        self, spec: NetworkSpec, *, towers: Towers, is_original: bool = True, **options: Any
+    ) -> None:
         super().__init__(spec, towers=towers, **options)
+        self.shares_statistics = not is_original
         norm = towers.norm
         channels, *sides = towers.latent_shape
         self.scale_latent = nn.Identity()  # type: ignore[assignment]
@@ -63,12 +69,13 @@ class EfficientZeroLayers(ResNetNetwork):
         if isinstance(stem, Downsample) and towers.downsample >= 4:
             stem[SECOND_HALVING] = StridedBlock(max(channels // 2, 1), channels, norm)
             del stem[-1]  # the tower follows the last halving directly
-        if isinstance(self.action_planes, ActionPlanes):
+        if is_original and isinstance(self.action_planes, ActionPlanes):
             self.action_planes = IndexPlane(spec.num_actions, *sides)
             self.dynamics_input = towers.entry(1)
         heads: list[Any] = [self.reward_head, self.policy_head, self.value_head]
+        head_norm = nn.BatchNorm1d if is_original else StepNorm1d
         for head in heads if norm == "batch" else ():
-            head.hidden = nn.Sequential(head.hidden, nn.BatchNorm1d(towers.head_hidden_size))
+            head.hidden = nn.Sequential(head.hidden, head_norm(towers.head_hidden_size))
         for module in self.modules():
             if isinstance(module, nn.Conv2d):
                 module.reset_parameters()
@@ -105,6 +112,7 @@ class EfficientZeroNetwork(EfficientZeroLayers, ValuePrefixResNet):
 def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> ResNetNetwork:
     """Builds the network from its settings."""
     options = resnet_options(config, spec) | supports
+    options["is_original"] = config.layers == "efficientzero"
     if config.value_prefix_size == 0:
         return EfficientZeroLayers(spec, **options)
     return EfficientZeroNetwork(
