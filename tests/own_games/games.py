@@ -170,6 +170,71 @@ class Pawns(Game):
         return {"to_play": self.player, "action_mask": mask}
 
 
+class Islands(Game):
+    """A turn has two moves: a king steps, and then a tile sinks. The board has a fixed side."""
+
+    action_space = spaces.Discrete(4 + 25)
+    observation_space = spaces.Dict(
+        kings=codes(0, 2, 5, 5), phase=spaces.Discrete(2), tiles=codes(0, 1, 5, 5)
+    )
+
+    def start(self):
+        self.tiles = {divmod(x, 5) for x in range(25)}
+        self.kings = [(0, 2), (4, 2)]
+        self.phase = 0
+
+    def square(self, action):
+        if action >= 4:
+            return divmod(action - 4, 5)
+        return tuple(np.add(self.kings[self.player], STEPS[action]).tolist())
+
+    def moves(self):
+        actions = range(4, 29) if self.phase else range(4)
+        return [x for x in actions if self.square(x) in self.tiles.difference(self.kings)]
+
+    def play(self, action):
+        self.phase = 1 - self.phase
+        if self.phase:
+            self.kings[self.player] = self.square(action)
+            return None
+        self.tiles.remove(self.square(action))
+        return self.pass_turn()
+
+    def see(self):
+        kings = np.zeros((5, 5), np.int8)
+        kings[tuple(zip(*self.kings, strict=True))] = 1, 2
+        tiles = np.array([divmod(x, 5) in self.tiles for x in range(25)], np.int8)
+        return {"kings": kings, "phase": self.phase, "tiles": tiles.reshape(5, 5)}
+
+
+class IslandsWithTurn(Islands):
+    observation_space = spaces.Dict(**Islands.observation_space, turn=spaces.Discrete(2))
+
+    def see(self):
+        return super().see() | {"turn": self.player}
+
+
+class PawnsWithTurn(Pawns):
+    observation_space = spaces.Tuple([Pawns.observation_space, spaces.Discrete(2)])
+
+    def see(self):
+        return super().see(), self.player
+
+
+class FixedBoxes(Boxes):
+    def see(self):
+        return super().see() | {"scores": np.array(self.scores, np.int8)}
+
+
+class CountedIslands(Islands):
+    """A one-hot counter, each of whose values would need a plane."""
+
+    observation_space = spaces.Dict(**Islands.observation_space, left=spaces.Discrete(200))
+
+    def see(self):
+        return super().see() | {"left": len(self.tiles)}
+
+
 class FlatClimb(Climb):
     observation_space = codes(-2, 3, 32)
 
@@ -300,7 +365,9 @@ class FirstPlayersWins(TicTacToe):
         return reward and float(self.player)
 
 
-for each in (*Game.__subclasses__(), FlatClimb, Unseeded, Locked, LosersReward, FirstPlayersWins):
+VARIANTS = (FlatClimb, IslandsWithTurn, CountedIslands, PawnsWithTurn, FixedBoxes)
+MISTAKES = (Unseeded, Locked, LosersReward, FirstPlayersWins)
+for each in (*Game.__subclasses__(), *VARIANTS, *MISTAKES):
     gymnasium.register(f"Own{each.__name__}-v0", each)
 
 

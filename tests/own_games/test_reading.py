@@ -48,6 +48,8 @@ def positions(game, seed=0):
         ("Boxes", 4, 2, 8),
         ("Cram", 5, 2, 8),
         ("Pawns", 7, None, 2),
+        ("FixedBoxes", 4, 2, 8),
+        ("Islands", 5, None, 2),
     ],
 )
 @pytest.mark.medium
@@ -56,6 +58,38 @@ def test_board_and_symmetries_are_found(name, side, options, symmetries):
     assert (task.layout, task.found.height, task.found.width) == ("board", side, side)
     assert options in (None, task.found.num_square_options)
     assert len(task.symmetries.actions) == symmetries
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("name", ["Islands", "IslandsWithTurn", "PawnsWithTurn"])
+def test_both_players_see_the_same_start_despite_a_one_hot_phase_or_turn(name):
+    game, _ = reader_of(name)
+    board = game.spec.state_layout
+    frame = torch.tensor(after(game, 0).node.frame).float() * game.spec.observation_scale
+    frames = frame.repeat(2, 1)
+    frames[:, -1] = torch.tensor([0.0, 1.0])
+    seen, _ = BoardView(board)(frames)
+    assert torch.equal(seen[0][:, ~board.is_number], seen[1][:, ~board.is_number])
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("name", ["Islands", "IslandsWithTurn", "PawnsWithTurn", "FixedBoxes"])
+def test_a_move_changes_few_entries_in_the_view_of_its_player(name):
+    game, _ = reader_of(name)
+    view = BoardView(game.spec.state_layout)
+    states = [state for state, _ in positions(game)][1:]
+    frames = torch.tensor(np.array([each.node.frame for each in states])).float()
+    seen, players = view(frames * game.spec.observation_scale)
+    results = view.hand_over(seen[1:], (players[1:] != players[:-1]).long())
+    changed = (results != seen[:-1])[..., ~game.spec.state_layout.is_number].sum((1, 2))
+    assert changed.min() >= 1 and changed.max() <= 3
+
+
+@pytest.mark.medium
+def test_a_board_that_is_read_as_counts_gets_advice():
+    task = task_of("CountedIslands")
+    assert task.layout == "counts" and "muzero-check-env" in task.fallbacks[0]
+    assert "Discrete with many values" in task.lines()[0]
 
 
 @pytest.mark.medium

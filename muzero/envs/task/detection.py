@@ -110,8 +110,15 @@ def select_layout(sample: Sample, wanted: str) -> Match | list[str]:
         elif found.is_doubtful:
             doubtful.append(found)
         else:
-            return found
+            return _with_advice(found, reasons, sample)
     return doubtful[0] if doubtful else list(dict.fromkeys(reasons))
+
+
+def _with_advice(match: Match, reasons: list[str], sample: Sample) -> Match:
+    """Adds why a user's own game did not get a preferred layout, since they can change that."""
+    if not reasons or sample.spec.num_players == 1 or sample.config.env.kind != "gym":
+        return match
+    return match._replace(evidence=f"{match.evidence or match.layout.summary}: {reasons[0]}")
 
 
 def _joined(reasons: Iterable[str | None]) -> str:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
-from muzero.envs.base import EnvSpec, FloatArray
+from muzero.envs.base import FloatArray
 from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_env
 from muzero.envs.symmetry import IndexArray
@@ -23,7 +23,7 @@ from muzero.envs.task.declaration import declaration
 from muzero.envs.task.detection import Sample
 from muzero.envs.task.games import Games, play_games, with_rare_actions
 from muzero.envs.task.passes import hides_state, passes_to_end
-from muzero.layouts.arrays import MAX_FLAT_SIDE, MIN_SIDE, arrays_of
+from muzero.layouts.arrays import MAX_FLAT_SIDE, MIN_SIDE, aligned, arrays_of
 from muzero.layouts.base import Match
 from muzero.layouts.board import action_layouts
 from muzero.layouts.board.action_layouts import ActionLayout, Moves
@@ -37,7 +37,7 @@ from muzero.layouts.board.planes import (
     arrangements_of_arrays,
     find_counter_steps,
     find_handover,
-    find_opposite,
+    find_view,
     split_levels,
     with_constants,
 )
@@ -90,7 +90,7 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
     games = sample.games
     readings = _readings(sample)
     if not readings:
-        return _why_no_board(env.spec)
+        return _why_no_board(sample)
     planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.rank)
 
     known_symmetries = env.spec.symmetries
@@ -110,9 +110,8 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
     if hides_state(games, is_pass):
         num_frames = max(passes_to_end(env, games, is_pass), 2)
 
-    view = Mirror(*(np.arange(len(each)) for each in handover))
-    if handover.is_identity:
-        view = handover = find_opposite(planes, boards, games)
+    view = find_view(planes, handover, boards, games)
+    handover = view.then(handover)
     board = _board(kind, planes, view, handover, layout)
     board = replace(board, counter_steps=_counter_steps(planes, view, handover, games))
     board = _with_destinations(board, sample, planes, view, handover)
@@ -187,12 +186,23 @@ def _readings(sample: Sample) -> list[_Reading]:
     return readings
 
 
-def _why_no_board(spec: EnvSpec) -> str:
-    if len(spec.frame_shape) != 3:
-        return (
-            "no board was found in the observation whose squares the actions change; if the game "
-            "has one, give it as an array with two axes (see docs/games.md)"
-        )
+def _why_no_board(sample: Sample) -> str:
+    config = sample.config.env
+    arrays = arrays_of(config) if isinstance(config, GymConfig) else []
+    board = aligned(arrays, 0)
+    if len(sample.env.spec.frame_shape) != 3:
+        if board is None:
+            return (
+                "no board was found in the observation whose squares the actions change; if the "
+                "game has one, give it as an array with two axes (see docs/games.md)"
+            )
+        num_others = sum(each.entries.size for each in arrays if each.entries.ndim != 3)
+        if len(board) + num_others > MAX_PLANES:
+            return (
+                f"a board and the {num_others} numbers next to it need more than {MAX_PLANES} "
+                "planes; give a Discrete with many values as one number in a Box, or as a mark on "
+                "the board"
+            )
     return (
         "the actions are not played on a board; if they are, declare the square of each in "
         "action_layout (see docs/games.md)"
@@ -283,8 +293,8 @@ def _changes(
     boards = planes.read(games.frames)
     moves = games.continued
     identity = Mirror(*(np.arange(len(each)) for each in handover))
-    mirror = find_opposite(planes, boards, games) if handover.is_identity else handover
-    view = identity._replace(planes=mirror.planes) if handover.is_identity else identity
+    view = find_view(planes, handover, boards, games)
+    mirror = view.then(handover)
     is_second = games.players[moves, None, None] == 1
     both = boards[moves], _results(boards, handover, games)
     is_mirrored = (mirror.squares != identity.squares).any()

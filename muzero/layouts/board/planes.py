@@ -30,6 +30,9 @@ MAX_STEP_PLANES = 24
 LEVEL_STEPS = 2.0**16
 """The network compares values with levels in units of the inverse of this."""
 
+OWN_ADDITIONS = 10
+"""A plane belongs to a player who adds to it this many times as often as the other."""
+
 
 class Planes(NamedTuple):
     """The planes of a frame, in the game's own view; see `Board` for the fields."""
@@ -70,6 +73,10 @@ class Mirror(NamedTuple):
     def apply(self, boards: npt.NDArray[np.generic]) -> npt.NDArray[np.generic]:
         """Permutes `[..., P, N]`."""
         return boards[..., self.planes, :][..., self.squares]
+
+    def then(self, other: "Mirror") -> "Mirror":
+        """Returns the mirror that applies this one and then `other`. The two must commute."""
+        return Mirror(self.planes[other.planes], self.squares[other.squares])
 
 
 def arrangements(frame_shape: tuple[int, ...], num_actions: int) -> Iterator[IndexArray]:
@@ -178,7 +185,38 @@ def find_handover(planes: Planes, boards: FloatArray, games: Games) -> Mirror:
     """Returns how the game itself changes the view of `boards` `[T, P, N]` when the turn passes."""
     moves = games.continued
     moves = moves[games.players[moves] != games.players[moves + 1]]
-    return _closest(planes, boards[moves], boards[moves + 1])
+    return _closest(planes, games, boards[moves], boards[moves + 1])
+
+
+def find_view(planes: Planes, handover: Mirror, boards: FloatArray, games: Games) -> Mirror:
+    """Returns the mirror that shows player 1 the board from their side, unless the game does.
+
+    A `handover` that only swaps numbers, such as a one-hot phase or turn, leaves the board fixed.
+    """
+    if handover.is_identity:
+        return find_opposite(planes, boards, games)
+    identity = Mirror(*(np.arange(len(each)) for each in handover))
+    is_local = (boards != boards[..., :1]).any((0, 2))
+    of_board = Mirror(np.where(is_local, handover.planes, identity.planes), handover.squares)
+    if not of_board.is_identity or not _has_colours(boards[:, is_local], games):
+        return identity
+
+    # A number fills a whole plane, and would outweigh the pieces in a joint search.
+    view = find_opposite(planes, boards * is_local[:, None], games)
+    if view.is_identity:
+        return view
+    is_fixed_number = ~is_local & (handover.planes == identity.planes)
+    numbers = find_opposite(planes, boards * is_fixed_number[:, None], games)
+    return view._replace(planes=view.planes[numbers.planes])
+
+
+def _has_colours(boards: FloatArray, games: Games) -> bool:
+    """Returns whether mostly one player adds to some plane, so that a mirror is not just noise."""
+    moves = games.continued
+    adds = (boards[moves + 1] > boards[moves]).any(2)
+    counts = np.array([adds[games.players[moves] == player].sum(0) for player in (0, 1)])
+    is_one_sided = counts.max(0) > OWN_ADDITIONS * (counts.min(0) + 1)
+    return bool(is_one_sided.any())
 
 
 def find_opposite(planes: Planes, boards: FloatArray, games: Games) -> Mirror:
@@ -201,14 +239,17 @@ def find_opposite(planes: Planes, boards: FloatArray, games: Games) -> Mirror:
     starts = boards[np.unique(games.game, return_index=True)[1]]
     if (starts == starts[0]).all():  # it tells the kinds of pieces apart
         effects = [np.concatenate([each, starts[:1]]) for each in effects]
-    return _closest(planes, *effects)
+    return _closest(planes, games, *effects)
 
 
-def _closest(planes: Planes, first: FloatArray, second: FloatArray) -> Mirror:
+def _closest(planes: Planes, games: Games, first: FloatArray, second: FloatArray) -> Mirror:
     """Returns the mirror that brings `second` closest to `first`, both `[T, P, N]`."""
     identity = np.arange(first.shape[2])
     flat = first.transpose(1, 0, 2).reshape(first.shape[1], -1)
-    can_swap = planes.is_binary[:, None] & planes.is_binary
+    # Arrays of different shapes, such as horizontal and vertical edges, are not two colours.
+    is_padding = planes.entries == games.frames.shape[1]
+    can_swap = (is_padding[:, None] == is_padding).all(2)
+    can_swap &= planes.is_binary[:, None] & planes.is_binary
     mirrors = []
     for squares in dihedral(planes.height, planes.width, len(identity)).cells:
         if (squares[squares] != identity).any():

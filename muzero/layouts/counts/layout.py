@@ -20,7 +20,7 @@ from muzero.envs.interface import saved_layout
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.conversion import TOLERANCE, Fault, Values
 from muzero.envs.task.games import value_scales
-from muzero.layouts.arrays import CLEARLY_LESS, Array, arrays_of, paired
+from muzero.layouts.arrays import CLEARLY_LESS, Array, aligned, arrays_of, paired
 from muzero.layouts.base import Layout, Match, Model
 from muzero.layouts.registry import register_layout
 
@@ -48,6 +48,11 @@ MOST_UNIQUE_CHANGES = 0.15
 OWN_RATE = 0.75
 OTHERS_RATE = 0.5
 """An action has its own count if that many of its moves change it, and at most this many of all."""
+
+_NO_BOARD = (
+    "no board, so an array with two axes is read as counts, which learn each square separately; "
+    "if it is a board, muzero-check-env says what to change"
+)
 
 
 @register_layout
@@ -111,7 +116,10 @@ class Counts(Layout):
         arrays = arrays_of(sample.config.env) if isinstance(sample.config.env, GymConfig) else []
         if (frames[:, -1] == games.players).all() and (counts := find_counts(frames, arrays)):
             counts = _with_handover(replace(counts, soft_ends=True, gates_inputs=True), games)
-            return Match(counts, {"unique_changes": _unique_changes(counts, games)})
+            properties: dict[str, Any] = {"unique_changes": _unique_changes(counts, games)}
+            if aligned(arrays, 0) is not None and not sample.is_named:
+                properties["fallbacks"] = (_NO_BOARD,)
+            return Match(counts, properties)
         return f"its observation is not at most {MAX_ENTRIES:,} counts"
 
     def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
