@@ -86,6 +86,16 @@ def test_a_move_changes_few_entries_in_the_view_of_its_player(name):
 
 
 @pytest.mark.medium
+def test_the_caption_shows_the_phase_and_the_turn_of_both_players():
+    game, reader = reader_of("IslandsWithTurn")
+    one_hot = ("1 0", "0 1")
+    for state, _ in positions(game):
+        env = game.row_at(state.node).unwrapped
+        expected = f"phase: {one_hot[env.phase]}; turn: {one_hot[env.player]};"
+        assert expected in reader.read(state).as_text()
+
+
+@pytest.mark.medium
 def test_a_board_that_is_read_as_counts_gets_advice():
     task = task_of("CountedIslands")
     assert task.layout == "counts" and "muzero-check-env" in task.fallbacks[0]

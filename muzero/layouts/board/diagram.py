@@ -36,9 +36,11 @@ class BoardDiagram:
             for entries, levels in zip(board.entries, board.levels, strict=True)
         ]
         self.has_several_moves_per_cell = board.num_square_options > 1
-        seen = np.stack(list(map(self.read, games.frames, games.players.tolist())))
         entries = board.entries[0]
         is_number = (entries == entries[:, :1]).all(1)
+        self._names = [names[x] if x < len(names) else "" for x in entries[:, 0]]
+        self._is_choice = self._find_choices(games, is_number)
+        seen = np.stack(list(map(self.read, games.frames, games.players.tolist())))
         self._pieces = self._find_pieces(seen, games, ~is_number)
         self._worth = self._find_worth(seen, is_number)
 
@@ -58,14 +60,15 @@ class BoardDiagram:
             or bool((self._worth[planes] == 1).all() and board.is_binary[planes].all())
             for planes in self._marks
         ]
-        self._names = [names[x] if x < len(names) else "" for x in entries[:, 0]]
 
     def read(self, values: FloatArray, player: int) -> FloatArray:
         """Converts the numbers `[V]` of a frame in which `player` moves to a position."""
         position: FloatArray = self._views[player].read(values[None])[0]
         if player == 0:
             return position
-        return position.ravel()[self._board.handover].reshape(position.shape)
+        position = position.ravel()[self._board.handover].reshape(position.shape)
+        position[self._is_choice] = self._views[0].read(values[None])[0, self._is_choice]
+        return position
 
     def cells_of(self, position: FloatArray, player: int, action: int) -> list[int]:
         """Returns the cells on which an action is played."""
@@ -125,6 +128,16 @@ class BoardDiagram:
             if self._names[planes[0]]
         ]
         return "; ".join(parts)
+
+    def _find_choices(self, games: Games, is_number: BoolArray) -> BoolArray:
+        """Returns `[P]` the one-hot pairs, such as a phase, which flip but belong to no player."""
+        size = self._board.num_cells
+        partners = self._board.handover[::size] // size
+        names = np.array(self._names)
+        values = self._views[0].read(games.frames)[..., 0]
+        is_one_hot = (values + values[:, partners] == 1.0).all(0)
+        is_choice: BoolArray = is_number & is_one_hot & (names == names[partners])
+        return is_choice
 
     def _find_pieces(self, seen: FloatArray, games: Games, is_plane: IndexArray) -> IndexArray:
         """Returns `[kinds, 2]` each player's planes, which are those that their moves add to."""
