@@ -196,7 +196,7 @@ def find_view(planes: Planes, handover: Mirror, boards: FloatArray, games: Games
     if handover.is_identity:
         return find_opposite(planes, boards, games)
     identity = Mirror(*(np.arange(len(each)) for each in handover))
-    is_local = (boards != boards[..., :1]).any((0, 2))
+    is_local = np.asarray((boards != boards[..., :1]).any((0, 2)))
     of_board = Mirror(np.where(is_local, handover.planes, identity.planes), handover.squares)
     if not of_board.is_identity or not _has_colours(boards[:, is_local], games):
         return identity
