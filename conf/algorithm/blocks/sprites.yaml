@@ -1,7 +1,6 @@
 # Added to entities.yaml and inexact.yaml for sprites. See docs/atari.md.
 network:
   latent_steps: 3
-  view_channels: 8
 
 search:
   max_num_considered_actions: 6
