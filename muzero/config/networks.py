@@ -294,7 +294,7 @@ class SpritesConfig(NetworkConfig):
     New runs choose 3."""
     view_channels: int = limited(0, Range(0, 256))
     """With latent dynamics: learned features of each patch of the screen, for scenery that the
-    sprites omit. New runs choose 8."""
+    sprites omit. In Atari, 8 [lower some scores](methods.md#sprites)."""
     reward_unit: float = limited(0.25, POSITIVE)
     """The reward that an output of 1 of the transition stands for."""
     brightness_unit: float = limited(0.05, POSITIVE)

@@ -51,7 +51,8 @@ def _normalised(scores: Scores, games: list[str]) -> list[npt.NDArray[np.float64
 
 def _models(runs: list[Run]) -> dict[str, Scores]:
     """Returns the scores of each model of sprites that has any, by its title."""
-    found = {title: _by_game(runs, agent) for agent, title in MODELS.items()}
+    models = MODELS | {"patches": "With patches"}
+    found = {title: _by_game(runs, agent) for agent, title in models.items()}
     return {title: scores for title, scores in found.items() if scores}
 
 
@@ -112,9 +113,10 @@ def _ablation(runs: list[Run]) -> list[list[str]]:
         "Trainer": _by_game(runs),
         "Evaluated without search": _by_game(runs, name="score_without_search"),
         "Without the model": _by_game(runs, "no_model"),
-        "Without patches": _by_game(runs, "no_patches"),
-        "AdamW, without patches": _by_game(runs, "adamw"),
+        "AdamW": _by_game(runs, "adamw"),
         "Sticky actions": _by_game(runs, "sticky"),
+        "With patches": _by_game(runs, "patches"),
+        "Patches, sticky actions": _by_game(runs, "patches_sticky"),
         "500,000 steps on Ray": _by_game(runs, "ray"),
         MODELS["motion"]: _by_game(runs, "motion"),
         "Motion, without reanalyze": _by_game(runs, "no_reanalyze"),

@@ -60,8 +60,8 @@ def test_a_warm_start_keeps_the_weights_and_the_avatar(run, latent_steps, tmp_pa
     assert make_spec(load_config(warm.folder).env).sprites.avatar_colour == 0x00C800
 
 
-def test_a_warm_start_adds_no_patches_to_a_run_without_them(tmp_path):
-    source = muzero.train(*SMALL, "network.view_channels=0", f"run_dir={tmp_path / 'source'}")
+def test_a_warm_start_keeps_the_patches_of_its_source(tmp_path):
+    source = muzero.train(*SMALL, "network.view_channels=8", f"run_dir={tmp_path / 'source'}")
     warm = muzero.train(*SMALL, f"init_from={source.folder}", f"run_dir={tmp_path / 'warm'}")
     assert weights(warm).keys() == weights(source).keys()
 
