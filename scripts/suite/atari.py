@@ -21,7 +21,7 @@ TUNING_GAMES = (
 )
 """The only games on which settings of the benchmark may be chosen."""
 SEED = 4
-"""The benchmark's seed, with which nothing was chosen."""
+"""The benchmark's seed. In the tuning games, it decided against the screen's patches."""
 STEPS, EPISODES, RESAMPLES = 100_000, 20, 10_000
 MOST_IDLE_STEPS = 1_000
 """A constant policy stops after this many steps without a reward, since many games wait forever."""
