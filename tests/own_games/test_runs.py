@@ -9,6 +9,9 @@ import muzero
 from muzero.cli.evaluate.command import main as evaluate
 from muzero.cli.inspect import main as inspect
 from muzero.cli.play import main as play
+from muzero.config.store import load_config
+from muzero.envs.interface import saved_layout
+from muzero.layouts.board.layout import Board
 from muzero.play.analyst import Analyst, RunCheckpoints
 from muzero.play.insight import compare_lines
 from muzero.play.session import Session
@@ -194,3 +197,11 @@ def test_whole_game_is_played_by_clicks(run):
             assert browser.errors == []
     finally:
         browser.close()
+
+
+def test_a_warm_start_keeps_counts_although_a_board_is_now_found(tmp_path, monkeypatch):
+    with monkeypatch.context() as earlier_release:
+        earlier_release.setattr(Board, "detect", lambda _: "no board was found")
+        first = train(tmp_path / "first", "Islands", "evaluation.games=0")
+    run = train(tmp_path / "run", "Islands", "evaluation.games=0", f"init_from={first.folder}")
+    assert saved_layout(load_config(run.folder).env).name == "counts"

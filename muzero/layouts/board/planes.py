@@ -213,7 +213,7 @@ def find_view(planes: Planes, handover: Mirror, boards: FloatArray, games: Games
 def _has_colours(boards: FloatArray, games: Games) -> bool:
     """Returns whether mostly one player adds to some plane, so that a mirror is not just noise."""
     moves = games.continued
-    adds = (boards[moves + 1] > boards[moves]).any(2)
+    adds = np.asarray((boards[moves + 1] > boards[moves]).any(2))
     counts = np.array([adds[games.players[moves] == player].sum(0) for player in (0, 1)])
     is_one_sided = counts.max(0) > OWN_ADDITIONS * (counts.min(0) + 1)
     return bool(is_one_sided.any())

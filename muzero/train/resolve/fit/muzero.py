@@ -10,7 +10,7 @@ from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig
 from muzero.config.schema import Config
 from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
-from muzero.envs.interface import DERIVED, saved_interface
+from muzero.envs.interface import DERIVED, saved_interface, saved_layout
 from muzero.envs.registry import describe_env, has_two_players, make_spec
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.registry import all_layouts, as_entry, network_layout
@@ -51,7 +51,7 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
     spec = make_spec(env)
     if getattr(command.composed.env, "num_players", 2) == 1:
         command = command.note("Using env.num_players=2: two players take turns in random play")
-    task = command.describe("any")
+    task = _describe(command)
     if file := command.custom_file:
         command = command.note(
             f"Keeping the network and the settings that {file} may have set; network=board selects "
@@ -111,6 +111,17 @@ def _entry(task: TaskDescription, config: Config) -> dict[str, Any]:
 
 def _is_backgammon(env: EnvConfig) -> bool:
     return isinstance(env, OpenSpielConfig) and env.game.partition("(")[0] == "backgammon"
+
+
+def _describe(command: Command) -> TaskDescription:
+    """Keeps the layout of `init_from` if it fits, since its release may have found another one."""
+    task = command.describe("any")
+    source = source_config(command.composed)
+    theirs = saved_layout(source.env) if source else None
+    if theirs is None or task.found is None or theirs.name == task.layout:
+        return task
+    kept = command.describe(theirs.name)
+    return kept if kept.found else task
 
 
 def _fit_network(command: Command, task: TaskDescription) -> Command:
