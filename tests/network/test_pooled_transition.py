@@ -89,7 +89,7 @@ def test_init_from_keeps_the_transition_and_the_view_of_its_source(tmp_path):
     plain = Mirror(np.arange(3), np.arange(9))
     command = f"{TIC_TAC_TOE} {SHORT} network.pooled_transition=true learner.bfloat16=true"
     with mock.patch.object(
-        import_module("muzero.layouts.board.detection"), "find_opposite", lambda *_: plain
+        import_module("muzero.layouts.board.detection"), "find_view", lambda *_: plain
     ):
         run = muzero.train(*command.split(), f"run_dir={tmp_path}/run")
     continued = builder(f"{TIC_TAC_TOE} init_from={run.folder}")
