@@ -1,3 +1,3 @@
 """The package version, defined in the lowest layer so that every package can import it."""
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
