@@ -85,6 +85,18 @@ class Piles(Scatter):
         return np.random.default_rng(0).permutation(entries).reshape(43, 3)
 
 
+class Bids(Market):
+    """Any of 600 bids is legal, and its parity selects the pile."""
+
+    action_space = spaces.Discrete(600)
+
+    def moves(self):
+        return list(range(600)) if self.piles.all() else []
+
+    def play(self, action):
+        return super().play(action % 2)
+
+
 class Slide(gymnasium.Env):
     """One player moves the gap of a sliding puzzle, which is shown as a vector."""
 
@@ -108,7 +120,7 @@ class Slide(gymnasium.Env):
         return self.tiles[self.order], float(is_solved), is_solved, False, {}
 
 
-for each in (Auction, Market, Tolls, Scatter, Piles, Slide):
+for each in (Auction, Market, Tolls, Scatter, Piles, Bids, Slide):
     gymnasium.register(f"Plain{each.__name__}-v0", each, max_episode_steps=40)
 
 
@@ -169,6 +181,13 @@ def test_an_action_reads_only_the_counts_that_its_gate_passes():
     closed, opened = (transition(position, player, torch.tensor([a, a])).turn for a in (0, 1))
     torch.testing.assert_close(closed[0], closed[1])
     assert not torch.isclose(opened[0], opened[1])
+
+
+def test_a_wide_game_without_a_board_stores_whole_policies_and_searches_broadly():
+    config = resolved("Bids")
+    assert config.network.transition == "changes"
+    assert not config.replay.max_policy_actions
+    assert config.search.max_num_considered_actions == 64
 
 
 def test_a_game_with_a_latent_model_is_also_rated():

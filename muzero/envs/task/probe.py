@@ -264,7 +264,11 @@ def _game(sample: Sample, wanted: str) -> tuple[Match | list[str], dict[str, Any
     """Returns the layout of a two-player game, and the properties that need none."""
     match = select_layout(sample, wanted)
     games = sample.games
-    measured = {"num_players": 2, "game_length": float(len(games.game) / (games.game[-1] + 1))}
+    measured = {
+        "num_players": 2,
+        "game_length": float(len(games.game) / (games.game[-1] + 1)),
+        "branching_factor": float(games.legal.sum(1).mean()),
+    }
     if not isinstance(match, Match) or "num_frames" not in match.properties:
         measured["num_frames"] = max(passes_to_end(sample.env, games, keeps_numbers(games)), 1)
     return match, measured

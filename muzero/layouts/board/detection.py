@@ -131,7 +131,6 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
     properties = {
         "symmetries": symmetries,
         "fallbacks": tuple(fallbacks),
-        "branching_factor": float(games.legal.sum(1).mean()),
         "num_frames": num_frames,
         "changes_regions": _changes_regions(planes, boards[games.continued], moves, layout),
     }
