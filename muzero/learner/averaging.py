@@ -44,10 +44,12 @@ class WeightAverage:
             norm.momentum = None  # a cumulative average since the counter was reset
         self._calls = [n.num_batches_tracked for n in norms if n.num_batches_tracked is not None]
         # For that average, PyTorch's BatchNorm reads its counter, which would wait for a GPU.
+        # A `StepNorm` avoids that only while it shares its statistics.
+        shares_statistics = getattr(network, "shares_statistics", True)
         self._counted_on_host = [
             norm
             for norm in norms
-            if not isinstance(norm, StepNorm1d | StepNorm2d)
+            if not (shares_statistics and isinstance(norm, StepNorm1d | StepNorm2d))
             and norm.num_batches_tracked is not None
             and not norm.num_batches_tracked.is_cpu
         ]

@@ -87,6 +87,14 @@ def assert_same_training(learner, reference, data) -> None:
             marks=pytest.mark.slow,
         ),
         pytest.param(
+            ResNetConfig(
+                **RESNET, **PROJECTION, downsample=2, value_prefix_size=4, layers="efficientzero"
+            ),
+            IMAGE,
+            {"optimizer": "sgd", "consistency_loss_weight": 1.0},
+            id="statistics_per_step",
+        ),
+        pytest.param(
             MLPConfig(**MLP, num_chance_codes=3),
             dataclasses.replace(FLAT, chance_channels=(1, 3)),
             {"optimizer": "sgd"},
