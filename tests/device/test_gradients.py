@@ -14,6 +14,7 @@ from muzero.config.compose import compose
 from muzero.config.store import load_config
 from muzero.replay import Batch
 from muzero.runtime.assembly.components import Builder
+from reanalyze import ReanalyzeWorker
 from reanalyze.leases import Roots
 from tests.device.gpu import GPU
 
@@ -112,6 +113,8 @@ def with_batch(builder: Builder) -> tuple[Builder, Batch]:
             replay.add(segment)
     if replay.imagined is not None:
         roots = Roots(selfplay.observation, selfplay.legal)
+        if builder.config.network.num_latent_steps:  # such a model learns from stored moves
+            roots = ReanalyzeWorker().take(replay, BATCH_SIZE, version=1, learner_step=1).positions
         replay.imagined.add(builder.refresher().refresh(roots).imagined)
     return builder, replay.sample(BATCH_SIZE)
 

@@ -93,6 +93,8 @@ def smoke_command(line: str) -> str:
         arguments = override(arguments, ("games=2", "steps=20"))
     elif any(each.startswith("positions=") for each in arguments):
         arguments = override(arguments, ("simulations=2",))
+    elif program == "muzero-play" and any(each.startswith("seconds=") for each in arguments):
+        arguments = override(arguments, ("seconds=0.05", "port=0"))  # it excludes `simulations`
     else:
         arguments = override(arguments, SMOKE_BY_PROGRAM.get(program, ()))
     # Hydra does not accept options between overrides.

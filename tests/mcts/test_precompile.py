@@ -8,6 +8,14 @@ import pytest
 from mcts import precompile
 from mcts.jit import kernel
 
+TRAIN_AND_LIST_COMPILATIONS = """
+import runpy
+from mcts import compile_time, precompile
+compile_time.logger.debug = lambda message, name: print(message % name)
+precompile.announce_compilation = lambda: print("second process")
+runpy.run_module("muzero.train", run_name="__main__")
+"""
+
 
 def fresh_kernel(tmp_path):
     source, names = tmp_path / "fresh.py", {"kernel": kernel, "__name__": "fresh"}
@@ -45,6 +53,6 @@ def test_run_compiles_no_search_kernel_again(tmp_path):
         return subprocess.check_output([sys.executable, *arguments], env=environment, text=True)
 
     python("-c", "from mcts.precompile import *; compile_in_background('gumbel').join()")
-    log = python("-m", "muzero.train", "debug=smoke", f"run_dir={tmp_path / 'run'}")
-    assert "cache: unroll_targets" in log
+    log = python("-c", TRAIN_AND_LIST_COMPILATIONS, "debug=smoke", f"run_dir={tmp_path / 'run'}")
+    assert "compiling unroll_targets" in log
     assert "_gumbel" not in log and "init_roots" not in log and "second process" not in log
