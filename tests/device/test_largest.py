@@ -7,6 +7,7 @@ import pytest
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.replicas import make_replicas
 from muzero.train.resolve.sizes import MAX_LEVEL, size_level
+from reanalyze import ReanalyzeWorker
 from tests.device.gpu import needs_simulation
 from tests.train.layouts import LAYOUTS, resolved
 
@@ -35,6 +36,8 @@ def test_step_is_captured_and_imagination_waits_rarely(layout, caplog):
 
     if (refresher := builder.refresher()) is not None:
         positions = replay.roots(replay.starts(16))
+        if config.network.num_latent_steps:  # such a model learns from stored moves
+            positions = ReanalyzeWorker().take(replay, 16, version=1, learner_step=1).positions
         refresher.refresh(positions)  # captures the graphs
         before = counts["syncs"]
         replay.imagined.add(refresher.refresh(positions).imagined)
