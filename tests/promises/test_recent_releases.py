@@ -48,7 +48,9 @@ def runs(tmp_path: Path, name: str) -> Path:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_agent_decides_as_it_did(runs: Path, name: str) -> None:
+def test_agent_decides_as_it_did(runs: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    # The outputs were recorded on a CPU on which search.bfloat16=null means float32.
+    monkeypatch.setattr("muzero.inference.precision.bfloat16_unit", lambda: None)
     found, recorded = decisions(runs / name), json.loads((runs / "outputs.json").read_text())[name]
     for key, values in recorded.items():
         assert found[key] == pytest.approx(values, rel=1e-3, abs=1e-5), key
