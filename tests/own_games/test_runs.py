@@ -148,7 +148,7 @@ def test_dict_of_counts_trains_exports_and_warm_starts(tmp_path, caplog, dtype):
     assert "takes a fraction" not in caplog.text
 
     muzero.export_agent(run.folder, tmp_path / "onnx", format="onnx")
-    agent = run.agent(num_simulations=0)
+    agent = run.agent(num_simulations=0, overrides=["search.bfloat16=false"])  # like the export
     observation, info = agent.make_env().reset(seed=0)
     given = {f"observation.{name}": part[None] for name, part in observation.items()}
     given |= {"to_play": np.array([0]), "action_mask": info["action_mask"][None]}

@@ -32,7 +32,8 @@ def train(task, folder):
     """Returns the agent without a search, and the directory of its ONNX models."""
     run = muzero.train(*f"{task} {SHORT}".split(), f"run_dir={folder}/run")
     run.export(folder / "onnx", format="onnx")
-    agent = muzero.load_agent(run.folder, num_simulations=0, overrides=["search.revisit_cost=0"])
+    overrides = ["search.revisit_cost=0", "search.bfloat16=false"]  # as the export computes
+    agent = muzero.load_agent(run.folder, num_simulations=0, overrides=overrides)
     return agent, folder / "onnx"
 
 
