@@ -64,6 +64,7 @@ def test_each_kind_of_branch_is_found(source):
     assert branches(source) == [1]
 
 
+@pytest.mark.medium
 def test_no_other_code_branches_on_a_layout():
     found = []
     for package in ("muzero", "mcts", "reanalyze"):

@@ -132,6 +132,7 @@ def resolved(name, *settings):
     return complete(adapt(config, overrides, lambda more: compose_unchecked([*overrides, *more])))
 
 
+@pytest.mark.medium
 def test_a_narrow_array_is_counts_whose_view_changes_with_the_turn():
     config = resolved("Market")
     builder = Builder.of(config)
@@ -150,6 +151,7 @@ def test_a_narrow_array_is_counts_whose_view_changes_with_the_turn():
 
 
 @pytest.mark.parametrize("dtype", ["int8", "uint8"])  # bytes make a packed frame
+@pytest.mark.medium
 def test_a_dict_without_a_board_is_counts_in_the_units_of_its_spaces(dtype):
     builder = Builder.of(resolved("Auction", f"+env.kwargs.dtype={dtype}"))
     game = Auction(dtype)
@@ -168,6 +170,7 @@ def test_a_dict_without_a_board_is_counts_in_the_units_of_its_spaces(dtype):
     assert counts.shares_sides and counts.gates_inputs
 
 
+@pytest.mark.medium
 def test_varied_moves_are_counts_if_each_action_has_its_own():
     assert Builder.of(resolved("Piles")).spec.state_layout.name == "counts"
 
@@ -183,6 +186,7 @@ def test_an_action_reads_only_the_counts_that_its_gate_passes():
     assert not torch.isclose(opened[0], opened[1])
 
 
+@pytest.mark.medium
 def test_a_wide_game_without_a_board_stores_whole_policies_and_searches_broadly():
     config = resolved("Bids")
     assert config.network.transition == "changes"
@@ -220,6 +224,7 @@ def test_only_short_runs_of_long_games_favor_their_ends():
     assert not longer.selfplay.progressive_simulations
 
 
+@pytest.mark.medium
 def test_a_single_players_vector_is_a_grid_if_moves_change_neighbors():
     builder = Builder.of(resolved("Slide"))
     grid = builder.spec.state_layout

@@ -173,6 +173,7 @@ def test_both_players_see_the_same_position_in_their_own_view():
 
 
 @pytest.mark.parametrize("has_room", [True, False])
+@pytest.mark.medium
 def test_value_that_no_random_game_showed_is_kept_or_reported(has_room):
     built = builder(PAWNS.replace(":Pawns", ":WidePawns") if has_room else PAWNS)
     frame = make_env(built.config.env, 1).reset(0).frame.copy()
