@@ -14,7 +14,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn.modules.batchnorm import _BatchNorm
 
-from muzero.network.step_norm import StepNorm1d, StepNorm2d
+from muzero.network.step_norm import StepNorm1d, StepNorm2d, shares_statistics
 
 
 class WeightAverage:
@@ -45,11 +45,10 @@ class WeightAverage:
         self._calls = [n.num_batches_tracked for n in norms if n.num_batches_tracked is not None]
         # For that average, PyTorch's BatchNorm reads its counter, which would wait for a GPU.
         # A `StepNorm` avoids that only while it shares its statistics.
-        shares_statistics = getattr(network, "shares_statistics", True)
         self._counted_on_host = [
             norm
             for norm in norms
-            if not (shares_statistics and isinstance(norm, StepNorm1d | StepNorm2d))
+            if not (shares_statistics(network) and isinstance(norm, StepNorm1d | StepNorm2d))
             and norm.num_batches_tracked is not None
             and not norm.num_batches_tracked.is_cpu
         ]

@@ -104,6 +104,11 @@ def norm_relu(norm: nn.Module, x: Tensor, skip: Tensor | None = None) -> Tensor:
     return (y if skip is None else y.add_(skip)).relu_()
 
 
+def shares_statistics(network: nn.Module) -> bool:
+    """Returns whether `shared_statistics` applies to `network`, which it does by default."""
+    return getattr(network, "shares_statistics", True)
+
+
 @contextmanager
 def shared_statistics(network: nn.Module, batch_size: int) -> Iterator[None]:
     """Makes each `StepNorm` layer use one set of statistics for all calls in this context.
@@ -112,7 +117,7 @@ def shared_statistics(network: nn.Module, batch_size: int) -> Iterator[None]:
     further effect.
     """
     norms = [module for module in network.modules() if isinstance(module, _StepNorm)]
-    shares = network.training and getattr(network, "shares_statistics", True)
+    shares = network.training and shares_statistics(network)
     if not shares or not norms or norms[0].num_counted is not None:
         yield
         return
