@@ -1,5 +1,6 @@
 """Shared test setup: one thread per process, and markers that skip if a dependency is missing."""
 
+import gc
 import importlib.util
 import logging
 import os
@@ -36,6 +37,18 @@ def _has_cuda() -> bool:
     import torch
 
     return torch.cuda.is_available()
+
+
+@pytest.fixture(autouse=True, scope="module")
+def freeze_survivors() -> Iterator[None]:
+    """Collects a test module's garbage, and exempts what survives from later collections.
+
+    Imports, compiled kernels and collected tests live until the end. Scanning them again would make
+    each full collection take about a second.
+    """
+    yield
+    gc.collect()
+    gc.freeze()
 
 
 @pytest.fixture(autouse=True)
