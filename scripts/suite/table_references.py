@@ -7,6 +7,7 @@ from itertools import pairwise, permutations
 from typing import Any
 
 import numpy as np
+from numba import njit
 
 from muzero.envs.problems import Jobs, Knapsack, Tour
 from suite.table_problems import Delivery, IndependentSet, JobShop
@@ -146,9 +147,61 @@ def _best_set(env: IndependentSet) -> float:
     return best(list(range(env.num_nodes)))
 
 
+def _best_delivery(env: Delivery) -> float:
+    places = env.seen["coordinates"].astype(np.float64)
+    distances = np.linalg.norm(places[:, None] - places, axis=2)
+    # The demands are rounded fractions of the capacity, so a full load may slightly exceed 1.
+    fits = _subset_sums(env.seen["demands"][1:]) < 1.0001
+    return -float(_cheapest_partition(_round_trips(distances, fits)))
+
+
+@njit
+def _round_trips(distances: Any, fits: Any) -> Any:
+    """Returns the shortest trip from the depot through each subset of the customers (Held-Karp).
+
+    Args:
+        distances: `[N + 1, N + 1]`, with the depot first.
+        fits: `[2 ** N]` whether one vehicle can supply a subset. Other trips are infinitely long.
+    """
+    size = len(distances) - 1
+    trips = np.full(len(fits), np.inf)
+    ending_at = np.empty((len(fits), size))
+    for subset in np.flatnonzero(fits)[1:]:
+        paths = ending_at[subset]
+        paths[:] = np.inf
+        for last in range(size):
+            if subset == 1 << last:
+                paths[last] = distances[0, last + 1]
+            elif subset >> last & 1:
+                paths[last] = (ending_at[subset ^ 1 << last] + distances[1:, last + 1]).min()
+        trips[subset] = (paths + distances[1:, 0]).min()
+    return trips
+
+
+@njit
+def _cheapest_partition(costs: Any) -> Any:
+    """Returns the least total cost of disjoint subsets that cover everything, given each one's."""
+    everything = len(costs) - 1
+    least = np.zeros(len(costs))
+    for subset in range(1, len(costs)):
+        # Each step removes the part with the lowest element, so no remainder has the first one.
+        if subset & 1 and subset != everything:
+            continue
+        lowest = subset & -subset
+        others = subset ^ lowest
+        best = costs[subset]
+        rest = others
+        while rest:
+            best = min(best, costs[subset ^ rest] + least[rest])
+            rest = (rest - 1) & others
+        least[subset] = best
+    return least[everything]
+
+
 _OPTIMA: dict[type, Callable[[Any], float]] = {
     Tour: _best_tour,
     Knapsack: _best_packing,
     Jobs: _best_order,
     IndependentSet: _best_set,
+    Delivery: _best_delivery,
 }
