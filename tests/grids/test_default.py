@@ -8,7 +8,8 @@ from muzero.config.algorithms import algorithm_of
 from muzero.config.compose import compose_unchecked
 from muzero.envs.task.random_play import NUM_ROWS, play_randomly
 from muzero.train.resolve import observations
-from muzero.train.resolve.order import adapt, complete
+from muzero.train.resolve.order import complete
+from tests.train.commands import adapted
 
 WALK = ("env=gym", "env.id=tests.grids.games:GridWalk-v0")
 IMAGE = "env.kwargs.form=image"
@@ -17,10 +18,6 @@ GRIDS = "muzero"
 
 def odd(kind):
     return "env=gym", "env.id=tests.grids.games:GridOdd-v0", f"env.kwargs.kind={kind}"
-
-
-def adapted(*given):
-    return adapt(compose_unchecked(given), given, lambda more: compose_unchecked([*more, *given]))
 
 
 @pytest.mark.parametrize(

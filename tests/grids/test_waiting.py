@@ -7,8 +7,8 @@ import muzero
 from muzero.config.store import load_config
 from muzero.train.resolve.order import complete
 from tests.grids.games import REST
-from tests.grids.test_default import adapted
 from tests.grids.test_runs import weights
+from tests.train.commands import adapted
 
 SMALL = (*REST, "algorithm=muzero", "debug=smoke", "learner.num_steps=8")
 # What random play would choose if it had never reached the goal.

@@ -9,8 +9,8 @@ from muzero.envs.registry import make_env
 from muzero.network.transition import Outcome
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve.order import complete
-from tests.grids.test_default import adapted
 from tests.tables.tasks import PICK, TOUR
+from tests.train.commands import adapted
 
 
 def builder(*command):

@@ -12,9 +12,9 @@ from muzero.evaluation.instance import Instance
 from muzero.runtime.players import make_agent
 from muzero.train.resolve.order import complete
 from tests.grids.games import REST
-from tests.grids.test_default import adapted
 from tests.tables.tasks import TOUR, LateTour
 from tests.tables.test_runs import tour_length
+from tests.train.commands import adapted
 from tests.train.test_boards import builder
 
 

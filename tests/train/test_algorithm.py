@@ -19,13 +19,13 @@ from muzero.network.support import Support
 from muzero.train.resolve.order import adapt
 from tests.learner.small import assert_equal
 from tests.runtime.runs import SMOKE
+from tests.train import commands
 
 CARTPOLE = "env=gym env.id=CartPole-v1"
 
 
 def adapted(command):
-    given = command.split()
-    return adapt(compose_unchecked(given), given, lambda more: compose_unchecked([*more, *given]))
+    return commands.adapted(*command.split())
 
 
 @pytest.mark.parametrize(
