@@ -27,10 +27,9 @@ SMOKE = (
 
 
 class Changing(gymnasium.Env):
-    """Ends at random, using the generator that `roll` uses."""
+    """Observes unseeded noise. Its ends are seeded, so every run leaves unfinished episodes."""
 
     size = 3
-    roll = staticmethod(random.random)
 
     def __init__(self):
         self.observation_space = spaces.Box(0, 1, (self.size,), np.float32)
@@ -41,8 +40,8 @@ class Changing(gymnasium.Env):
         return self.observation_space.sample() * 0, {}
 
     def step(self, action):
-        over = self.roll() < 0.1
-        return np.full(self.size, self.roll(), np.float32), 1.0, over, False, {}
+        over = self.np_random.random() < 0.1
+        return np.full(self.size, random.random(), np.float32), 1.0, over, False, {}
 
 
 if "Changing-v0" not in gymnasium.registry:
@@ -61,6 +60,7 @@ def run(trained, tmp_path):
 
 
 def test_unseeded_randomness_only_discards_unfinished_episodes(run, caplog):
+    assert open_checkpoint(run).arrays("selfplay")["moves"].any()
     before = open_checkpoint(run).arrays("replay")["generation"]
     muzero.train(f"resume={run}", "learner.num_steps=60")
     assert "self-play begins new episodes" in caplog.text
