@@ -6,6 +6,7 @@ The first line of each `config.yaml` is the command that made the run.
 import importlib.util
 import json
 import math
+import shutil
 import tarfile
 from pathlib import Path
 
@@ -35,15 +36,25 @@ NAMES = [
 ]
 
 
+@pytest.fixture(scope="module")
+def unpacked(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A directory for each release. Unpacking takes as long as most of these tests."""
+    root = tmp_path_factory.mktemp("releases")
+    for release in ("79ae70f", "3e454a0", "45730a28"):
+        with tarfile.open(Path(__file__).with_name(f"format_1_{release}.tar.xz")) as archive:
+            archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.4+
+            archive.extractall(root / release)
+    return root
+
+
 @pytest.fixture
-def runs(tmp_path: Path, name: str) -> Path:
+def runs(unpacked: Path, tmp_path: Path, name: str) -> Path:
     if name == "history":
         pytest.importorskip("popgym")
     releases = dict.fromkeys(OF_3E454A0, "3e454a0") | dict.fromkeys(OF_45730A28, "45730a28")
-    release = releases.get(name, "79ae70f")
-    with tarfile.open(Path(__file__).with_name(f"format_1_{release}.tar.xz")) as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.4 and newer
-        archive.extractall(tmp_path)
+    source = unpacked / releases.get(name, "79ae70f")
+    shutil.copytree(source / name, tmp_path / name, symlinks=True)
+    shutil.copy(source / "outputs.json", tmp_path)
     return tmp_path
 
 

@@ -1,33 +1,41 @@
-"""Derives the config of a command, without repeating the random play of an earlier test."""
+"""Derives the config of a command, without repeating the measurements of an earlier test."""
 
 import pickle
+from contextlib import ExitStack
 from copy import deepcopy
-from functools import lru_cache
+from functools import lru_cache, partial
+from importlib import import_module
 from unittest import mock
 
 from muzero.config.compose import compose_unchecked
 from muzero.envs.task import allowance
-from muzero.envs.task.random_play import play_randomly
 from muzero.train.resolve.order import adapt
 
 
 def adapted(*given):
     """Returns the config that `muzero-train` derives from the overrides `given`.
 
-    Random play is seeded and takes most of the time, so calls with equal arguments share a result.
-    A test that patches an environment, or counts its steps, must call `adapt` instead.
+    Seeded random play and loading an Atari game take most of the time, so calls with equal
+    arguments share a result. A test that patches an environment, or counts its steps, must call
+    `adapt` instead.
     """
-    with mock.patch.object(allowance, "play_randomly", _shared_play):
-        return adapt(
-            compose_unchecked(given), given, lambda more: compose_unchecked([*more, *given])
-        )
+    config = compose_unchecked(given)
+    with ExitStack() as patches:
+        patches.enter_context(_shared(allowance, "play_randomly"))
+        if config.env.kind == "atari":
+            patches.enter_context(_shared(import_module("muzero.envs.atari"), "make_spec"))
+        return adapt(config, given, lambda more: compose_unchecked([*more, *given]))
 
 
-def _shared_play(*arguments, **options):
-    return deepcopy(_play(pickle.dumps((arguments, options))))
+def _shared(module, name):
+    return mock.patch.object(module, name, partial(_copy_of_result, getattr(module, name)))
 
 
-@lru_cache(maxsize=16)
-def _play(call):
+def _copy_of_result(function, *arguments, **options):
+    return deepcopy(_result(function, pickle.dumps((arguments, options))))
+
+
+@lru_cache(maxsize=32)
+def _result(function, call):
     arguments, options = pickle.loads(call)
-    return play_randomly(*arguments, **options)
+    return function(*arguments, **options)
