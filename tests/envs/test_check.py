@@ -222,6 +222,7 @@ def test_creation_failure_is_the_only_reported_problem():
     assert "cannot make env.id=Pendulums-v1" in problem
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("vectorization", ["sync", "async"])
 def test_continuous_actions_are_played_reproducibly(vectorization):
     config = GymConfig(id="Pendulum-v1", name="x", vectorization=vectorization)

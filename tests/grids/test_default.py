@@ -89,6 +89,7 @@ def test_images_limit_the_replay_buffer(monkeypatch):
     assert adapted(*WALK, IMAGE).replay.capacity == 50_000 < adapted(*WALK).replay.capacity
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("budget", ["runtime.minutes=3", "replay.max_env_steps=150000"])
 def test_grids_and_tables_limit_the_replay_buffer(budget, monkeypatch):
     monkeypatch.setattr(observations, "FRAME_BYTES", 3_840_000)

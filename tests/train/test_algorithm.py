@@ -128,6 +128,7 @@ def test_network_follows_from_the_observations_and_the_device(command, expected)
 
 
 @pytest.mark.atari
+@pytest.mark.medium
 def test_atari_pixels_get_action_values_and_keep_explicit_settings():
     config = adapted("env=atari env.game=pong runtime.device=cpu env.screen_size=100")
     assert (config.network.action_values, config.network.encoder) == (True, "glimpse")

@@ -195,6 +195,7 @@ def test_onnx_export_reproduces_the_agent(tmp_path, command):
     assert list(run.export(format="onnx").folder.glob("*.onnx"))  # it compares the outputs itself
 
 
+@pytest.mark.medium
 def test_every_morris_action_is_placed_where_its_piece_arrives():
     game = pyspiel.load_game("nine_mens_morris")
     start = game.new_initial_state()
