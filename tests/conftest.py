@@ -5,7 +5,6 @@ import importlib.util
 import logging
 import os
 import sys
-import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -20,6 +19,7 @@ import pytest  # noqa: E402
 from hypothesis import settings  # noqa: E402
 
 from muzero.host.garbage import spare_collections  # noqa: E402
+from tests.promises.archives import unpack  # noqa: E402
 
 spare_collections()
 
@@ -81,11 +81,7 @@ def released(tmp_path: Path) -> Path:
 
     They are named `tictactoe`, `tictactoe_fleet` and `cartpole`.
     """
-    with tarfile.open(Path(__file__).with_name("promises") / "format_1.tar.gz") as archive:
-        # Python 3.11.3 and before have no filters, and no argument for one.
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)
-        archive.extractall(tmp_path / "released")
-    return tmp_path / "released"
+    return unpack("format_1.tar.gz", tmp_path / "released")
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

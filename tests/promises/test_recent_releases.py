@@ -7,13 +7,13 @@ import importlib.util
 import json
 import math
 import shutil
-import tarfile
 from pathlib import Path
 
 import pytest
 
 import muzero
 from muzero.metrics import read_rows
+from tests.promises.archives import unpack
 from tests.promises.outputs import decisions
 
 OF_3E454A0 = ["grid", "tiles", "table", "history", "dice_counts", "last_move"]
@@ -38,12 +38,10 @@ NAMES = [
 
 @pytest.fixture(scope="module")
 def unpacked(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A directory for each release. Unpacking takes as long as most of these tests."""
+    """Unpacks each release into its own directory, once, because that is slower than a test."""
     root = tmp_path_factory.mktemp("releases")
     for release in ("79ae70f", "3e454a0", "45730a28"):
-        with tarfile.open(Path(__file__).with_name(f"format_1_{release}.tar.xz")) as archive:
-            archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.4+
-            archive.extractall(root / release)
+        unpack(f"format_1_{release}.tar.xz", root / release)
     return root
 
 

@@ -1,6 +1,5 @@
 """Runs saved by release 18f48a9, and the Python interface that it added, keep working."""
 
-import tarfile
 from pathlib import Path
 
 import numpy as np
@@ -8,16 +7,14 @@ import pytest
 
 import muzero
 from muzero.config.store import load_config
+from tests.promises.archives import unpack
 from tests.typed import type_command
 
 
 @pytest.fixture
 def runs(tmp_path: Path) -> Path:
     """`tictactoe_league`, stopped at learner step 20, and `exported_pendulum`."""
-    with tarfile.open(Path(__file__).with_name("format_1_18f48a9.tar.gz")) as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.4 and newer
-        archive.extractall(tmp_path)
-    return tmp_path
+    return unpack("format_1_18f48a9.tar.gz", tmp_path)
 
 
 def test_agents_play_as_they_did(runs: Path) -> None:

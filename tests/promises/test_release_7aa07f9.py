@@ -5,7 +5,6 @@ Each stopped at learner step 10. The first line of its `config.yaml` is the comm
 
 import json
 import math
-import tarfile
 from pathlib import Path
 
 import pytest
@@ -15,6 +14,7 @@ import muzero
 from muzero.config.store import load_config
 from muzero.metrics import read_rows
 from muzero.runtime.assembly.components import Builder
+from tests.promises.archives import unpack
 from tests.promises.outputs import outputs
 
 CLASSES = {
@@ -31,10 +31,7 @@ CLASSES = {
 
 @pytest.fixture
 def runs(tmp_path: Path) -> Path:
-    with tarfile.open(Path(__file__).with_name("format_1_7aa07f9.tar.xz")) as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.4 and newer
-        archive.extractall(tmp_path)
-    return tmp_path
+    return unpack("format_1_7aa07f9.tar.xz", tmp_path)
 
 
 @pytest.mark.parametrize("name", CLASSES)
