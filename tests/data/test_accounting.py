@@ -7,7 +7,8 @@ import pytest
 
 from muzero.data import dataset, move_lists
 from tests.data.records import read
-from tests.data.test_training import SMOKE, fitted, start
+from tests.data.test_training import SMOKE, start
+from tests.train.commands import adapted
 
 GO = ("env=go", "env.parameters.board_size=5", "env.parameters.komi=6.5", *SMOKE)
 
@@ -16,7 +17,7 @@ def test_one_summary_counts_what_was_read_changed_and_skipped(tmp_path: Path, ca
     roots = ["KM[375]RE[W+0.25]", "KM[650]RE[B+R]", "KM[0.5]", *["RE[nonsense]"] * 5, "KM[6.5]"]
     (tmp_path / "a.sgf").write_text("\n".join(f"(;SZ[5]{root};B[aa];W[bb])" for root in roots))
     (tmp_path / "b.txt").write_text("a1")
-    fitted(*GO, f"data.paths={tmp_path}", "data.skip_invalid=true", "data.komi_tolerance=1")
+    adapted(*GO, f"data.paths={tmp_path}", "data.skip_invalid=true", "data.komi_tolerance=1")
     (summary,) = (each.getMessage() for each in caplog.records if each.levelno == logging.WARNING)
     for part in (
         "6 steps in 3 episodes from 1 source(s), mean return 0.6667\n",
@@ -43,14 +44,14 @@ def test_one_summary_counts_what_was_read_changed_and_skipped(tmp_path: Path, ca
 def test_skipping_is_advised_only_where_it_helps(tmp_path, content, advice, suggests_skipping):
     (path := tmp_path / "games.txt").write_text(content)
     with pytest.raises(ValueError, match=advice) as caught:
-        fitted("env=connect_four", f"data.paths={path}")
+        adapted("env=connect_four", f"data.paths={path}")
     assert ("data.skip_invalid=true" in str(caught.value)) == suggests_skipping
 
 
 def test_data_without_a_valid_record_are_explained(tmp_path: Path) -> None:
     (path := tmp_path / "a.sgf").write_text("(;SZ[9];B[aa])" * 2)
     with pytest.raises(ValueError, match=r"(?s)no valid episode.*skipped 2 .*board_size=9"):
-        fitted(*GO, f"data.paths={path}", "data.skip_invalid=true")
+        adapted(*GO, f"data.paths={path}", "data.skip_invalid=true")
 
 
 def test_a_new_run_reads_its_games_once_and_shows_a_total(tmp_path, monkeypatch, caplog) -> None:
@@ -69,7 +70,7 @@ def test_a_new_run_reads_its_games_once_and_shows_a_total(tmp_path, monkeypatch,
 
 def test_changed_files_and_settings_are_read_again(tmp_path: Path) -> None:
     (path := tmp_path / "games.txt").write_text("4 0 1-0\n")
-    config = fitted("env=tictactoe", *SMOKE, f"data.paths={path}")
+    config = adapted("env=tictactoe", *SMOKE, f"data.paths={path}")
     config.targets.discount = 0.5
     assert read(config)[0].root_value.tolist() == [0.5, -1.0]
     config.targets.discount = 1.0

@@ -10,7 +10,7 @@ import pytest
 import torch
 
 import muzero
-from muzero.config.compose import compose, compose_unchecked
+from muzero.config.compose import compose
 from muzero.config.downloaded import MARKER
 from muzero.config.store import load_config, save_config
 from muzero.data.accounting import Cause, Change
@@ -25,8 +25,9 @@ from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.players import open_checkpoint
 from muzero.train.preparation import prepare
 from muzero.train.resolve import recorded
-from muzero.train.resolve.order import adapt, complete
+from muzero.train.resolve.order import complete
 from tests.data.records import QUIET, board_game, collect, configure, random_history, read
+from tests.train.commands import adapted
 
 pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore::ResourceWarning")]
 SMOKE = ("debug=smoke", "evaluation.games=0", *QUIET)
@@ -44,14 +45,8 @@ def count_moves(games: Path) -> int:
     return sum(character.isdigit() for character in games.read_text())
 
 
-def fitted(*settings: str):
-    return adapt(
-        compose_unchecked(settings), settings, lambda more: compose_unchecked([*more, *settings])
-    )
-
-
 def start(run_dir: Path, *settings: str):
-    config = complete(fitted(*settings))
+    config = complete(adapted(*settings))
     config.run_dir = str(run_dir)
     save_config(config, run_dir)
     return prepare(config)
@@ -112,9 +107,9 @@ def test_unsaved_buffer_is_read_again_and_data_settings_are_fixed(tmp_path, game
 def test_truncated_episodes_bootstrap_from_the_network(tmp_path: Path) -> None:
     (path := tmp_path / "games.txt").write_text("4 0\n4 1 1-0\n")
     settings = ("env=tictactoe", *SMOKE, f"data.paths={path}")
-    assert fitted(*settings).targets.bootstrap == "target_network"
+    assert adapted(*settings).targets.bootstrap == "target_network"
     with pytest.raises(ValueError, match=r"set targets\.bootstrap=target_network"):
-        fitted(*settings, "targets.bootstrap=search")
+        adapted(*settings, "targets.bootstrap=search")
     offline = ("data.offline=true", "targets.bootstrap=search", "learner.target_network_interval=2")
     runtime = start(tmp_path / "run", *settings, *offline, "learner.num_steps=4")
     runtime.train()
@@ -127,9 +122,9 @@ def test_truncated_episodes_bootstrap_from_the_network(tmp_path: Path) -> None:
 
 def test_capacity_holds_all_data_or_the_run_does_not_start(tmp_path, games, caplog) -> None:
     settings, needed = ("env=tictactoe", f"data.paths={games}"), count_moves(games) + 1
-    assert fitted(*settings).replay.capacity == compose(settings).replay.capacity + needed
+    assert adapted(*settings).replay.capacity == compose(settings).replay.capacity + needed
     with pytest.raises(ValueError, match=f"need replay.capacity={needed},"):
-        fitted(
+        adapted(
             *settings,
             *("replay.capacity=100", "replay.min_size=10"),
             *("selfplay.segment_length=9", "targets.td_steps=9"),
@@ -139,7 +134,7 @@ def test_capacity_holds_all_data_or_the_run_does_not_start(tmp_path, games, capl
         muzero.train(*settings, f"run_dir={tmp_path / 'run'}")
     assert not (tmp_path / "run").exists()
     with caplog.at_level(logging.WARNING):
-        fitted(*settings, "data.skip_invalid=true")
+        adapted(*settings, "data.skip_invalid=true")
     assert "line 2, column 3" in caplog.text and "skipped 1 invalid" in caplog.text
 
 
@@ -275,21 +270,21 @@ def test_records_train_the_board_network_and_self_play_continues_from_it(games, 
 def test_records_of_go_show_passes_as_self_play_does(tmp_path):
     (path := tmp_path / "games.txt").write_text("b2 pass pass")
     go = "env=open_spiel", "env.game=go", "env.parameters.board_size=5"
-    assert fitted(*go, f"data.paths={path}").env.num_stacked_frames == 2
+    assert adapted(*go, f"data.paths={path}").env.num_stacked_frames == 2
 
 
 def test_reading_stops_when_the_memory_is_full(games, monkeypatch, caplog):
     games.write_text(games.read_text() + "\nnot a game")
     monkeypatch.setattr(recorded, "available_memory", lambda: 20_000)
-    config = fitted(*DERIVED_GAME, f"data.paths={games}", "data.offline=true")
+    config = adapted(*DERIVED_GAME, f"data.paths={games}", "data.offline=true")
     assert 0 < config.data.max_steps < count_moves(games)
     assert f"Reading only the first {config.data.max_steps} " in caplog.text
     with pytest.raises(ValueError, match="'not'"):
-        fitted(*DERIVED_GAME, f"data.paths={games}", "replay.capacity=50000")
+        adapted(*DERIVED_GAME, f"data.paths={games}", "replay.capacity=50000")
 
 
 def test_checkpoints_of_large_data_get_a_time_limit(games, monkeypatch):
     monkeypatch.setattr(recorded, "LARGE_DATA", 10)
     data = f"data.paths={games}"
-    assert fitted(data).runtime.checkpoint_time_fraction == 0.02
-    assert fitted(data, "runtime.checkpoint_interval=5").runtime.checkpoint_time_fraction is None
+    assert adapted(data).runtime.checkpoint_time_fraction == 0.02
+    assert adapted(data, "runtime.checkpoint_interval=5").runtime.checkpoint_time_fraction is None

@@ -8,11 +8,10 @@ import pytest
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.checks.effect import warnings
-from muzero.config.compose import compose_unchecked
 from muzero.diagnosis.verdict import ADVICE, verdict
 from muzero.report.diagnosis import ActionValues, Diagnosis, PolicyStatistics, Score
-from muzero.train.resolve.order import adapt
 from tests.config.messages import problems
+from tests.train.commands import adapted
 
 SETTING = re.compile(
     r"\b(?:(?:env|network|search|selfplay|targets|replay|learner|reanalyze)\.[a-z_]+"
@@ -34,17 +33,12 @@ CHANGED = {
 CARTPOLE = "env=gym env.id=CartPole-v1"
 
 
-def adapted(command):
-    given = command.split()
-    return adapt(compose_unchecked(given), given, lambda more: compose_unchecked([*more, *given]))
-
-
 def check_advice(command, model, text):
     """Adds all settings that `text` names to the command."""
     found = dict(each.partition("=")[::2] for each in SETTING.findall(text))
     assert found
     settings = " ".join(f"{name}={value or CHANGED[name]}" for name, value in found.items())
-    config = adapted(f"{command} {settings}")
+    config = adapted(*command.split(), *settings.split())
     assert algorithm_of(config).name == model and not list(problems(config))
     assert not [each for each in warnings(config) if each.partition("=")[0] in found]
     for name in found.keys() & CHANGED.keys():

@@ -11,12 +11,13 @@ from gymnasium import spaces
 
 import muzero
 from muzero.checkpoint import CheckpointManager
-from muzero.config.compose import compose, compose_unchecked
+from muzero.config.compose import compose
 from muzero.config.environments import AtariConfig, GymConfig, OpenSpielConfig
 from muzero.config.store import load_config, save_config
 from muzero.envs.interface import ENV_SETTINGS, saved_interface
 from muzero.runtime.assembly.components import Builder
-from muzero.train.resolve.order import adapt, complete
+from muzero.train.resolve.order import complete
+from tests.train.commands import adapted
 
 OVEN = (
     *("env=gym", "env.id=Oven", f"env.factory={__name__}:Oven", "env.stochastic=false"),
@@ -52,8 +53,7 @@ class Oven(gymnasium.Env):
 
 def start(folder, *settings):
     """Saves a new run as training starts it. Without `init_from`, its weights are perturbed."""
-    composed = compose_unchecked(settings)
-    config = complete(adapt(composed, settings, lambda more: compose_unchecked([*more, *settings])))
+    config = complete(adapted(*settings))
     weights, generator = Builder.of(config).network().state_dict(), torch.Generator()
     for tensor in weights.values():
         if config.init_from is None and tensor.is_floating_point():

@@ -7,13 +7,13 @@ import torch
 from gymnasium import spaces
 
 import muzero
-from muzero.config.compose import compose_unchecked
 from muzero.config.store import load_config
 from muzero.envs.layout import frame_values
 from muzero.envs.registry import make_env, make_spec
 from muzero.runtime.assembly.components import Builder
-from muzero.train.resolve.order import adapt, complete
+from muzero.train.resolve.order import complete
 from tests.runtime.runs import SMOKE
+from tests.train.commands import adapted
 
 INF = np.inf
 
@@ -93,9 +93,7 @@ def command(names, *settings):
 
 
 def resolved(given):
-    return complete(
-        adapt(compose_unchecked(given), given, lambda more: compose_unchecked([*more, *given]))
-    )
+    return complete(adapted(*given))
 
 
 def frames_of(config, count=64):
