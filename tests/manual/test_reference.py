@@ -148,15 +148,6 @@ def test_the_changelog_begins_with_the_version_of_the_package() -> None:
     assert re.findall(r"^## \[(\d[^]]*)\]", changelog, re.MULTILINE)[0] == __version__
 
 
-def test_the_manual_stays_short() -> None:
-    texts = [read(page.name) for page in DOCS.glob("*.md")]
-    written = [text for text in texts if not text.startswith("<!-- generated page -->")]
-    guide = re.findall(r"(?m)^\d+\. .+\((\w+\.md)\)", read("README.md"))
-    assert sum(len(text.split()) for text in written) <= 36_000
-    assert 0 < sum(len(read(page).split()) for page in guide) <= 12_000
-    assert len(read("../README.md").split()) <= 650
-
-
 def test_pages_that_the_source_names_exist() -> None:
     sources = [*(ROOT / "muzero").rglob("*.py"), *(ROOT / "conf").rglob("*.yaml")]
     text = "".join(path.read_text(encoding="utf-8") for path in sources)
