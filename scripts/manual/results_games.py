@@ -6,6 +6,7 @@ from itertools import groupby
 from statistics import mean
 from typing import Any
 
+from suite.open_spiel_games import WEAK_OPPONENT
 from suite.tasks import GROUPS
 
 Run = dict[str, Any]
@@ -19,6 +20,7 @@ MEASURES = {
 }
 """The first two are exact, so either replaces those that follow it."""
 BANDS = {"At least 75 %": 75, "At least 50 %": 50, "Below 50 %": 0}
+NO_EVIDENCE = "The opponent is too weak"
 NO_RESULT = "No result"
 
 
@@ -54,13 +56,15 @@ def open_spiel_rows(runs: list[Run]) -> list[list[str]]:
     games = GROUPS["open_spiel"]
     own = (run for run in runs if run["task"] in games and run["agent"] == "learned")
     longest = {seeds[0]["task"]: seeds for seeds in _grouped(own)}
-    bands: dict[str, list[str]] = {name: [] for name in (*BANDS, NO_RESULT)}
+    bands: dict[str, list[str]] = {name: [] for name in (*BANDS, NO_EVIDENCE, NO_RESULT)}
     for game in games:
         if (seeds := longest.get(game)) is None:
             bands[NO_RESULT].append(f"`{game}`")
             continue
         points = mean(100 * run["points"]["rollout:100"] for run in seeds)
         band = next(name for name, least in BANDS.items() if points >= least)
+        if game in WEAK_OPPONENT:
+            band = NO_EVIDENCE
         minutes, _ = _method(seeds)
         mark = "" if float(minutes) == games[game].minutes else f" ({minutes} min)"
         if episodes := re.search(r"--episodes (\d+)", seeds[0]["command"] or ""):

@@ -1,0 +1,29 @@
+"""The README's results agree with the generated tables, which a test compares with the records."""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).parents[2]
+README, RESULTS = ((ROOT / x).read_text(encoding="utf-8") for x in ("README.md", "docs/results.md"))
+
+
+def row(text: str, title: str) -> list[str]:
+    line = next(line for line in text.splitlines() if line.startswith("|") and title in line)
+    return [cell.strip() for cell in line.strip("|").split("|")]
+
+
+def test_atari_row_shows_the_interquartile_means_of_the_untuned_games() -> None:
+    untuned = RESULTS[RESULTS.index("| 18 without tuning") :]
+    means = [row(untuned, agent)[-1].split()[0] for agent in ("Trainer", "SPR", "EfficientZero")]
+
+    title, *cells = row(README, "Atari 100k")
+    assert "interquartile mean" in title
+    assert re.findall(r"\d\.\d\d", " ".join(cells)) == means
+
+
+def test_open_spiel_row_counts_the_good_the_bad_and_the_uninformative_games() -> None:
+    good, bad, weak = (row(RESULTS, x) for x in ("At least 75 %", "Below 50 %", "too weak"))
+
+    assert re.findall(r"`(\w+)`", weak[2]) == ["gomoku", "havannah", "mnk"]
+    cells = " ".join(row(README, "OpenSpiel games")[1:])
+    assert re.findall(r" in (\d+)", cells) == [good[1], bad[1], weak[1]]
