@@ -256,9 +256,11 @@ def _serve_uci(analyst: "Analyst", step: int, arguments: PlayArguments, output: 
         raise ValueError(f"UCI supports only standard chess, but the run plays {env.name}")
     seconds = arguments.seconds or math.inf
     count = arguments.simulations
+    start = game.new_initial_state()
     engine = Engine(
-        game.new_initial_state(),
+        start,
         partial(analyst.analyse, step=step),
+        partial(analyst.warm_up, start, step),
         analyst.simulations_for(DEFAULT_SIMULATIONS, arguments.seconds) if count is None else count,
         output,
         is_anytime=analyst.is_anytime,

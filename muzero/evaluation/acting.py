@@ -3,7 +3,9 @@
 Shapes: `B` positions, `A` actions, `H` remembered moves, `*O` shape of an observation.
 """
 
+import itertools
 from collections.abc import Callable, Sequence
+from copy import deepcopy
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -24,6 +26,9 @@ from muzero.inference.root_batch import RootBatch
 from muzero.inference.rules import SearchModel, plant_roots
 from muzero.inference.slots import Slots
 from muzero.planning.planner import Plan, Planner
+
+WARM_UP_CALLS = 12
+"""Calls of the model in a warm-up, in which the search for play reaches its full batches."""
 
 
 @dataclass(slots=True)
@@ -122,11 +127,37 @@ class Actor:
         self._repeat_cost = revisit_cost if self._revisits is None else 0.0
         self._limits_cost = idle_reward is not None
         self.check_observation = check_observation
+        self._is_warm = False
 
     @property
     def follows_plans(self) -> bool:
         """Whether it has a graph search, and a model whose plans are worth following."""
         return self.planner is not None and self.planner.model.is_trusted
+
+    def warm_up(
+        self, observation: npt.NDArray[Any], legal: BoolArray, states: Sequence[State] | None
+    ) -> None:
+        """Compiles or loads what a move with a time needs, by briefly searching one position.
+
+        Only the first call does anything, and it changes no later decision.
+        """
+        if self._is_warm:
+            return
+        calls = itertools.count(1)
+
+        def is_due() -> bool:
+            return next(calls) >= WARM_UP_CALLS
+
+        if self.play_search is not None:
+            self.play_search.warm_up(observation, legal, states, is_due)
+        else:
+            noise, effort = self.noise, self.effort
+            self.noise, self.effort = deepcopy(noise), Effort()
+            try:
+                self.decide(observation, legal, states, [Memory()], is_due=is_due, explains=True)
+            finally:
+                self.noise, self.effort = noise, effort
+        self._is_warm = True
 
     def decide(
         self,

@@ -9,6 +9,7 @@ from typing import Any
 
 import numpy as np
 import numpy.typing as npt
+import torch
 
 from mcts import LeafSearch, LeafSettings, RootOutput, SearchOutput, SearchSettings
 from mcts.base import BoolArray
@@ -43,6 +44,7 @@ class PlaySearch:
         self._line: Line | None = None
         self._version = model.version
         self._budget = 0
+        self._legal: BoolArray = np.zeros((1, num_actions), np.bool_)
         self._allocate(1)
 
     def _allocate(self, num_simulations: int) -> None:
@@ -57,6 +59,20 @@ class PlaySearch:
         """Discards the tree."""
         self._line = None
 
+    def warm_up(
+        self,
+        observation: npt.NDArray[Any],
+        legal: BoolArray,
+        states: Sequence[State] | None,
+        is_due: Callable[[], bool],
+    ) -> None:
+        """Allocates the largest tree, and starts, continues and cuts one to load all kernels."""
+        start = (None,)
+        for _ in range(2):
+            _, output = self.run(observation, legal, states, start, MAX_SIMULATIONS, is_due)
+        self._follow((*start, int(output.best_action[0])))
+        self.forget()
+
     def run(
         self,
         observation: npt.NDArray[Any],
@@ -70,11 +86,15 @@ class PlaySearch:
 
         Args:
             line: If it continues that of the last search, the tree below its moves is kept.
+                The tree of the same position is kept only if the same moves are `legal`.
             is_due: Ends the search once it returns True.
         """
         if num_simulations > self.search.settings.num_simulations:
             self._allocate(num_simulations)
-        if self._version != self._source.version or num_simulations < self._budget:
+        # Visits count toward the budget, and those among other moves would leave none for new ones.
+        has_other_moves = line == self._line and not np.array_equal(legal, self._legal)
+        is_stale = self._version != self._source.version or num_simulations < self._budget
+        if has_other_moves or is_stale:
             self.forget()
         is_kept = self._follow(line)
         self.forget()  # an error leaves no valid tree
@@ -83,16 +103,13 @@ class PlaySearch:
         is_kept &= np.allclose(predicted, self._root_latent(), 0.0, LATENT_TOLERANCE)
 
         search = self.search
-        if self._budget == 0:
-            # Engines warm up with one search. Reuse would otherwise be compiled on their clock.
-            search.begin(root, legal)
-            search.keep_subtrees(np.array([-1]))
         search.begin(root, legal, num_simulations=np.array([num_simulations]), kept=is_kept)
         while (selection := search.select()) is not None:
             search.update(self._model.recurrent(selection))
             if is_due is not None and is_due():
                 break
         self._line = line
+        self._legal = legal.copy()
         self._version = self._source.version
         self._budget = num_simulations
         return root, search.result()
@@ -112,6 +129,8 @@ class PlaySearch:
 
     def _root_latent(self) -> npt.NDArray[Any]:
         """Returns what the learned model holds for the root. The rules are never wrong."""
-        if isinstance(self._model, LocalModel):
-            return self._model.read_nodes(_ROOT, _ROOT)
-        return np.zeros(0)
+        if not isinstance(self._model, LocalModel):
+            return np.zeros(0)
+        # `read_nodes` returns bfloat16 as integers with the same bits.
+        stored = torch.from_numpy(self._model.read_nodes(_ROOT, _ROOT))
+        return stored.view(self._model.slab.dtype).float().numpy()

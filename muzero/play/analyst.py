@@ -185,6 +185,21 @@ class Analyst:
         """Reseed the noise for a new episode, so that the same seed gives the same play."""
         self._noise.reseed(seed)
 
+    def warm_up(self, seen: State | AgentInput, step: int, num_simulations: int) -> None:
+        """Compile or load all that `analyse` needs, with and without a time, and allocate it.
+
+        After an installation that takes up to a minute, so call it before any clock runs.
+
+        Args:
+            seen: Any position in which a player is to move.
+        """
+        with self._exclusive():
+            self.check_simulations(num_simulations)
+            observation, legal, states, _ = self._input(seen)
+            self._prepare(step, num_simulations).warm_up(observation, legal, states)
+            if self.is_anytime:
+                self._playing_actor(step).warm_up(observation, legal, states)
+
     def analyse(
         self,
         seen: State | AgentInput,
@@ -222,10 +237,10 @@ class Analyst:
             numbering, mover = UNCHANGED, 0
             line = None
             if not isinstance(seen, AgentInput):
-                player, states = self._board_player(), [seen]
-                numbering, mover = player.numbering, int(player.to_play(states)[0])
+                player = self._board_player()
+                numbering, mover = player.numbering, int(player.to_play([seen])[0])
                 line = player.line(seen) if plays else None
-                seen = AgentInput(player.observations(states), player.legal(states), states)
+            seen = self._input(seen)
             if allowed is not None:
                 mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
                 seen = seen._replace(legal=seen.legal & numbering.columns(mask, mover))
@@ -320,6 +335,12 @@ class Analyst:
         with self._exclusive():
             self._load(step)
             return with_prediction(model, picture, frame, actions)
+
+    def _input(self, seen: State | AgentInput) -> AgentInput:
+        if isinstance(seen, AgentInput):
+            return seen
+        player, states = self._board_player(), [seen]
+        return AgentInput(player.observations(states), player.legal(states), states)
 
     def _board_player(self) -> AgentPlayer:
         assert self._player is not None, "only games have states"

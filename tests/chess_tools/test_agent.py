@@ -32,7 +32,8 @@ def talk(analyst):
 
     def talk(lines, output=None):
         output = output or io.StringIO()
-        Engine(start, partial(analyst.analyse, step=2), 20, output).serve(lines)
+        warm_up = partial(analyst.warm_up, start, 2)
+        Engine(start, partial(analyst.analyse, step=2), warm_up, 20, output).serve(lines)
         return output.getvalue().splitlines()
 
     return talk
@@ -77,7 +78,8 @@ def test_move_is_held_back_until_the_controller_asks(talk, mode, end):
 def test_a_time_replaces_only_the_default_simulations(analyst, uses_clock, lines, most):
     analyse = mock.Mock(wraps=partial(analyst.analyse, step=2))
     start = pyspiel.load_game("chess").new_initial_state()
-    Engine(start, analyse, 20, io.StringIO(), is_anytime=True, uses_clock=uses_clock).serve(lines)
+    options = {"is_anytime": True, "uses_clock": uses_clock}
+    Engine(start, analyse, mock.Mock(), 20, io.StringIO(), **options).serve(lines)
     assert analyse.call_args.kwargs["num_simulations"] == most
 
 

@@ -1,14 +1,14 @@
 """The search for single positions, in `Agent.choose`, the page and the engines."""
 
 import itertools
-from unittest import mock
 
+import numpy as np
 import pyspiel
 import pytest
+import torch
 from open_spiel.python.algorithms.minimax import alpha_beta_search
 
 import muzero
-from mcts import reuse
 from muzero.config.store import load_config
 from muzero.inference.local import LocalModel
 from muzero.network.base import ILLEGAL_PENALTY
@@ -67,11 +67,23 @@ def test_the_tree_below_both_moves_is_kept_until_reset(agent):
     assert simulations(agent, state)[1] == 64
 
 
-def test_the_first_search_also_loads_the_kernel_of_reuse():
-    agent = muzero.load_agent(OTHELLO, batch_size=1, overrides=LEAVES)
-    with mock.patch.object(reuse, "keep_subtrees", wraps=reuse.keep_subtrees) as kernel:
-        assert simulations(agent, after("othello"))[1] == 64
-    kernel.assert_called_once()
+@pytest.mark.parametrize(
+    ("first", "second"), [([19, 26], None), ([19, 26], [26, 37]), (None, [19])]
+)
+def test_other_allowed_moves_get_a_new_search(loaded, first, second):
+    def visits(allowed):
+        state = after("othello")
+        seen = loaded.translator.position(state, {})
+        legal = seen.legal & np.isin(np.arange(65), allowed or state.legal_actions())
+        _, output = search.run(seen.observation, legal, seen.states, seen.line, 64, None)
+        return output.visits.tolist(), output.num_simulations.tolist()
+
+    search = loaded.actor.play_search
+    search.forget()
+    expected = visits(second)
+    search.forget()
+    visits(first)
+    assert visits(second) == expected
 
 
 def test_another_line_or_new_weights_start_a_new_tree(agent):
@@ -86,6 +98,21 @@ def test_a_latent_model_keeps_no_tree_that_it_only_imagined():
     agent = muzero.load_agent("builtin:connect_four", overrides=LEAVES)
     move = simulations(agent, after("connect_four"))[0].action
     assert simulations(agent, after("connect_four", move))[1] == 64
+
+
+@pytest.mark.parametrize(("error", "is_kept"), [(0.05, True), (0.5, False)])
+def test_bfloat16_latents_are_compared_by_value(error, is_kept):
+    overrides = ["search.bfloat16=true", "search.backend=torch"]
+    agent = muzero.load_agent("builtin:connect_four", batch_size=1, overrides=overrides)
+    search = agent.actor.play_search
+    seen = agent.translator.position(after("connect_four"), {})
+    search.run(seen.observation, seen.legal, None, seen.line, 4, None)
+    assert search._model.slab.dtype == torch.bfloat16
+
+    with torch.inference_mode():
+        search._model.slab[0] += error
+    _, output = search.run(seen.observation, seen.legal, None, seen.line, 4, None)
+    assert output.num_simulations[0] == (0 if is_kept else 4)
 
 
 def test_the_rules_prove_an_endgame(agent):

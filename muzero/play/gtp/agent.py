@@ -37,8 +37,5 @@ def agent_engine(
         ).best_action
 
     engine = Engine(game, choose)
-    # The first search loads the kernels, which must not happen on the game's clock.
-    state = game.new_initial_state()
-    analyst.analyse(state, step, num_simulations, seconds=0.0)
-    choose(state, state.legal_actions(), 0.0)
+    analyst.warm_up(game.new_initial_state(), step, num_simulations)
     return engine

@@ -5,7 +5,6 @@ import re
 import threading
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
-from functools import partial
 from typing import TextIO
 
 from muzero.envs.open_spiel.games.chess_moves import WHITE, parse_move
@@ -40,6 +39,7 @@ class Engine:
 
     Args:
         start: The initial position of chess.
+        warm_up: Prepares `analyse` for a number of simulations; see `Analyst.warm_up`.
         num_simulations: The default of the option `Simulations`, which limits each search.
         is_anytime: See `Analyst.is_anytime`.
         seconds: The time of a move for which the controller gives no limit.
@@ -50,6 +50,7 @@ class Engine:
         self,
         start: State,
         analyse: Analyse,
+        warm_up: Callable[[int], None],
         num_simulations: int,
         output: TextIO,
         *,
@@ -62,6 +63,7 @@ class Engine:
         self._seconds = seconds
         self._start = start
         self._analyse = analyse
+        self._prepare = warm_up
         self._output = output
         self._writing = threading.Lock()
         self._options = {"Simulations": num_simulations, "Move Overhead": _DEFAULT_OVERHEAD}
@@ -115,15 +117,7 @@ class Engine:
 
     def _warm_up(self) -> None:
         """Loads the kernels and allocates the model, which must not happen on the game's clock."""
-        count = self._options["Simulations"]
-        self._thread.submit(self._analyse, self._start, num_simulations=count, seconds=0.0).result()
-        if self._is_anytime:
-            count = self._most_simulations(is_timed=True)
-            search = partial(self._analyse, num_simulations=count, seconds=0.0, is_timed=True)
-            self._thread.submit(search, self._start).result()
-
-    def _most_simulations(self, *, is_timed: bool) -> int:
-        return MAX_SIMULATIONS if is_timed and self._uses_clock else self._options["Simulations"]
+        self._thread.submit(self._prepare, self._options["Simulations"]).result()
 
     def _introduce(self) -> None:
         self._send(f"id name muzero-trainer {__version__}")
@@ -193,7 +187,7 @@ class Engine:
 
         is_analysis = self._uses_clock and "infinite" in limits.flags
         is_timed = seconds < math.inf or is_analysis
-        most = self._most_simulations(is_timed=is_timed)
+        most = MAX_SIMULATIONS if is_timed and self._uses_clock else self._options["Simulations"]
         simulations = limits.numbers.get("nodes", most)
         if not 1 <= simulations <= MAX_SIMULATIONS:
             simulations = min(max(simulations, 1), MAX_SIMULATIONS)
