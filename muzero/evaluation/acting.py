@@ -4,6 +4,7 @@ Shapes: `B` positions, `A` actions, `H` remembered moves, `*O` shape of an obser
 """
 
 import itertools
+import time
 from collections.abc import Callable, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field
@@ -136,13 +137,17 @@ class Actor:
 
     def warm_up(
         self, observation: npt.NDArray[Any], legal: BoolArray, states: Sequence[State] | None
-    ) -> None:
+    ) -> float:
         """Compiles or loads what a move with a time needs, by briefly searching one position.
 
         Only the first call does anything, and it changes no later decision.
+
+        Returns:
+            The seconds that it took.
         """
         if self._is_warm:
-            return
+            return 0.0
+        start = time.monotonic()
         calls = itertools.count(1)
 
         def is_due() -> bool:
@@ -158,6 +163,7 @@ class Actor:
             finally:
                 self.noise, self.effort = noise, effort
         self._is_warm = True
+        return time.monotonic() - start
 
     def decide(
         self,
