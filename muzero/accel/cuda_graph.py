@@ -249,11 +249,17 @@ class GraphEvaluator:
                 for _ in range(WARM_UPS):
                     step()
                 self._stream.synchronize()
-                with torch.cuda.graph(
-                    graph,
-                    pool=self._pool,
-                    stream=self._stream,
-                    capture_error_mode="thread_local",
+                # Before torch 2.11, the first capture allocates tensors that all later ones update.
+                # In inference mode, they would make the learner's capture fail (pytorch#166792).
+                with (
+                    torch.inference_mode(False),
+                    torch.cuda.graph(
+                        graph,
+                        pool=self._pool,
+                        stream=self._stream,
+                        capture_error_mode="thread_local",
+                    ),
+                    torch.inference_mode(),
                 ):
                     step()
             except torch.OutOfMemoryError:

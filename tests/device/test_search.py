@@ -62,6 +62,20 @@ def test_both_kinds_of_chance_edge_are_replayed_as_graphs():
         assert_alike(model.recurrent(selection), reference.recurrent(selection), **CLOSE)
 
 
+@pytest.mark.gpu
+def test_capture_begins_outside_inference_mode(monkeypatch):
+    """Before torch 2.11, the learner could otherwise capture no graph in this process."""
+    modes, capture = [], torch.cuda.graph
+
+    def recording(*arguments, **options):
+        modes.append(torch.is_inference_mode_enabled())
+        return capture(*arguments, **options)
+
+    monkeypatch.setattr(torch.cuda, "graph", recording)
+    models_of(LocalModel, moved(MLPConfig(**MLP), FLAT).eval())
+    assert modes == [False]
+
+
 def test_auto_keeps_only_small_compiled_mlps_on_the_cpu(monkeypatch):
     mlp, resnet = moved(MLPConfig(**MLP), FLAT), moved(ResNetConfig(**RESNET), BOARD)
 
