@@ -100,6 +100,7 @@ def export_agent(
         # Written last, because it makes the directory a run. Its header says how to retrain the
         # agent.
         replace_file(folder / CONFIG_FILE, (source / CONFIG_FILE).read_bytes())
+        acting_weights(open_checkpoint(folder))  # compares the written files with their digests
     return Export(folder, saved.step, source)
 
 

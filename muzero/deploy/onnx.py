@@ -35,6 +35,8 @@ from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import make_agent
 
 DESCRIPTION = "agent.json"
+STACKED_POLICY = "policy_stacked.onnx"
+"""A policy with plain tensor inputs, for runtimes without the optional type of `policy.onnx`."""
 OPSET = 18
 _PACKAGES = ("onnx", "onnxscript", "onnxruntime")
 _TRACED_BATCH = 2  # PyTorch treats a dimension of 1 as fixed
@@ -94,11 +96,14 @@ def search_files(
     files, models = {}, {}
     for name, (module, inputs) in graphs.items():
         with _explained(name, module, builder):
-            files[f"{name}.onnx"], outputs = _export(module.eval(), inputs)
+            model, outputs = _export(module.eval(), inputs)
             if module is policy:
                 _compare_with_agent(policy, outputs, played, latent)
-        if takes_single_frames(builder.config.env) and module is not recurrent:
-            files[f"{name}.onnx"] = _with_single_frames(files[f"{name}.onnx"], module, inputs)
+            if takes_single_frames(builder.config.env) and module is not recurrent:
+                if module is policy:
+                    files[STACKED_POLICY] = model
+                model = _with_single_frames(model, module, inputs)
+        files[f"{name}.onnx"] = model
         texts = meanings(name, own_meanings)
         if tracked_layout(builder.config.env):
             texts["observation"] = "The output of a tracker; see frame.description."
@@ -107,6 +112,8 @@ def search_files(
             "inputs": _signature(texts, _arrays(module.inputs, inputs)),
             "outputs": _signature(texts, outputs),
         }
+    if STACKED_POLICY in files:
+        models["policy"]["stacked_file"] = STACKED_POLICY
     if (layout := builder.spec.state_layout) and layout.export_warning:
         logging.getLogger(__name__).warning(layout.export_warning)
     description = describe(builder, step, steps, played.mask_layout) | {"models": models}
@@ -114,6 +121,7 @@ def search_files(
 
 
 def _with_single_frames(model: bytes, module: Graph, inputs: tuple[Tensor, ...]) -> bytes:
+    """Returns the model that also takes single frames, after verifying it with both forms."""
     count = module.network.spec.num_stacked_frames
     shapes = {name: x.shape[1:] for name, x in _arrays(module.inputs, inputs).items()}
     if isinstance(module, Policy):
@@ -121,7 +129,17 @@ def _with_single_frames(model: bytes, module: Graph, inputs: tuple[Tensor, ...])
     else:
         shape = shapes["observation"]
         stacked = {"observation": StackedInput((shape[0] // count, *shape[1:]), shape)}
-    return with_single_frames(model, stacked, count)
+    model = with_single_frames(model, stacked, count)
+
+    session = _checked_session(model)
+    _verify(session, module, inputs)
+    single, repeated = {}, dict(zip(module.inputs, inputs, strict=True))
+    for name, (frame, stack) in stacked.items():
+        newest = repeated[name].reshape(-1, count, *frame)[:, -1]
+        single[name] = newest.numpy()
+        repeated[name] = torch.stack([newest] * count, 1).reshape(-1, *stack)
+    _verify(session, module, list(repeated.values()), single)
+    return model
 
 
 def action_value_files(
@@ -202,8 +220,6 @@ def _explained(name: str, module: Graph, builder: Builder) -> Iterator[None]:
 
 def _export(module: Graph, inputs: tuple[Tensor, ...]) -> tuple[bytes, Arrays]:
     """Returns a model that reproduces the module, and its outputs for all of `inputs`."""
-    import onnxruntime
-
     with _quiet():
         program = torch.onnx.export(
             _without_baddbmm(_with_copies(_trace(module, inputs))),
@@ -217,15 +233,33 @@ def _export(module: Graph, inputs: tuple[Tensor, ...]) -> tuple[bytes, Arrays]:
     model = program.model_proto
     _finish(model)
     serialized: bytes = model.SerializeToString()
-    session = onnxruntime.InferenceSession(serialized, providers=["CPUExecutionProvider"])
-    for batch in ([tensor[:1] for tensor in inputs], inputs):
-        results = session.run(None, _arrays(module.inputs, batch))
-        outputs = dict(zip(module.outputs, results, strict=True))
-        expected = _arrays(module.outputs, module(*batch))
-        if isinstance(module, Policy):  # rounding may decide between two nearly equal actions
-            expected |= _actions(module, outputs["policy_logits"], _arrays(module.inputs, batch))
-        _compare(outputs, expected, "PyTorch")
-    return serialized, outputs
+    session = _checked_session(serialized)
+    _verify(session, module, [tensor[:1] for tensor in inputs])
+    return serialized, _verify(session, module, inputs)
+
+
+def _checked_session(model: bytes) -> Any:
+    """Returns a session of ONNX Runtime, which by itself accepts some invalid models."""
+    import onnx
+    import onnxruntime
+
+    onnx.checker.check_model(model, full_check=True)
+    return onnxruntime.InferenceSession(model, providers=["CPUExecutionProvider"])
+
+
+def _verify(session: Any, module: Graph, inputs: Sequence[Tensor], short: Arrays = {}) -> Arrays:
+    """Returns the session's outputs, or raises ValueError if they are not the module's.
+
+    Args:
+        short: Equivalent forms of some inputs, which the session gets instead.
+    """
+    arrays = _arrays(module.inputs, inputs)
+    outputs = dict(zip(module.outputs, session.run(None, {**arrays, **short}), strict=True))
+    expected = _arrays(module.outputs, module(*inputs))
+    if isinstance(module, Policy):  # rounding may decide between two nearly equal actions
+        expected |= _actions(module, outputs["policy_logits"], arrays)
+    _compare(outputs, expected, "PyTorch")
+    return outputs
 
 
 class _ListInput(torch.nn.Module):

@@ -27,25 +27,31 @@ def with_single_frames(model: bytes, inputs: Mapping[str, StackedInput], num_fra
         if value.name not in inputs:
             continue
         frame, stack = inputs[value.name]
+        given = value.name
+        nodes = []
         if len(frame) == len(stack):
             value.type.tensor_type.shape.dim[1].dim_param = "channels"
-        else:  # ONNX cannot declare two ranks
-            value.type.tensor_type.ClearField("shape")
+        else:
+            # A tensor input must declare one rank, but the content of an optional one need not.
+            content = onnx.helper.make_tensor_type_proto(value.type.tensor_type.elem_type, None)
+            value.type.CopyFrom(onnx.helper.make_optional_type_proto(content))
+            given = f"{value.name}/given"
+            nodes.append(onnx.helper.make_node("OptionalGetElement", [value.name], [given]))
 
         steps = (
             ("Reshape", [0, -1, *frame]),
             ("Expand", [1, num_frames, *frame]),
             ("Reshape", [0, *stack]),
         )
-        names = [value.name, *(f"{value.name}/{step}" for step in ("split", "repeated", "stacked"))]
+        names = [given, *(f"{value.name}/{step}" for step in ("split", "repeated", "stacked"))]
         for node in graph.node:
             node.input[:] = [names[-1] if name == value.name else name for name in node.input]
         for index, (operator, shape) in enumerate(steps):
             source, target = names[index : index + 2]
             constant = onnx.numpy_helper.from_array(np.array(shape, np.int64), f"{target}/shape")
             graph.initializer.append(constant)
-            graph.node.insert(
-                index, onnx.helper.make_node(operator, [source, constant.name], [target])
-            )
+            nodes.append(onnx.helper.make_node(operator, [source, constant.name], [target]))
+        for index, node in enumerate(nodes):
+            graph.node.insert(index, node)
     serialized: bytes = proto.SerializeToString()
     return serialized
