@@ -24,17 +24,17 @@ def check_device(builder: Builder) -> None:
     """Runs a kernel on the GPU and logs the device, or warns if a large network has no GPU.
 
     Raises:
-        ValueError: PyTorch finds the GPU but cannot compute on it.
+        ValueError: PyTorch finds the GPU but cannot compute on it, or would compute wrong
+            gradients for this network.
     """
     if builder.device.type == "cuda":
         _check_gpu(builder)
         is_custom = builder.config.network.kind == "custom"
         if is_custom and torch.__version__ < "2.14" and pools_with_padding(builder.network()):
-            logger.warning(
+            raise ValueError(
                 "the network uses average pooling with padding, whose CUDA gradient is wrong for "
-                "channels-last inputs in torch %s. Call F.pad first and pool with padding=0, or "
-                "install torch 2.14 or newer",
-                torch.__version__,
+                f"channels-last inputs in torch {torch.__version__}. Call F.pad first and pool "
+                "with padding=0, install torch 2.14 or newer, or set runtime.device=cpu"
             )
     elif _fell_back_to_cpu(builder.config) and builder.config.network.kind == "resnet":
         network = builder.network()

@@ -1,6 +1,7 @@
 """The stem pools as `AvgPool2d` does, without the CUDA kernel whose gradient is wrong."""
 
 from functools import partial
+from types import SimpleNamespace
 
 import pytest
 import torch
@@ -11,6 +12,7 @@ from muzero.accel.standard_layers import has_builtin_layers
 from muzero.config.networks import ResNetConfig
 from muzero.network import NetworkSpec, make_network
 from muzero.network.towers import PaddedAvgPool
+from muzero.runtime import device_check
 from muzero.runtime.device_check import pools_with_padding
 
 
@@ -33,3 +35,20 @@ def test_deepest_stem_avoids_padded_pooling_and_keeps_its_kernels():
     assert has_builtin_layers(network) and not pools_with_padding(network)
     first.forward = partial(F.avg_pool2d, kernel_size=3, stride=2, padding=1)
     assert pools_with_padding(network)
+
+
+def test_run_with_a_wrong_cuda_gradient_is_rejected(monkeypatch):
+    network = make_network(
+        ResNetConfig(), NetworkSpec(observation_shape=(1, 4, 4), num_actions=2), 0
+    )
+    builder = SimpleNamespace(
+        device=SimpleNamespace(type="cuda"),
+        config=SimpleNamespace(network=SimpleNamespace(kind="custom")),
+        network=lambda: network,
+    )
+    monkeypatch.setattr(device_check, "_check_gpu", lambda builder: None)
+    monkeypatch.setattr(torch, "__version__", type(torch.__version__)("2.13.0"))
+    device_check.check_device(builder)
+    network.pool = nn.AvgPool2d(3, padding=1)
+    with pytest.raises(ValueError, match=r"Call F\.pad first"):
+        device_check.check_device(builder)
