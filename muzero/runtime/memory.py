@@ -280,7 +280,7 @@ class Room(NamedTuple):
 
     host: int
     gpu: int | None
-    """Of each GPU. None without one, and on a cluster, whose cards are unknown."""
+    """Of the fullest GPU of the run. None without one, and on a cluster with unknown cards."""
 
     @classmethod
     def of(cls, config: Config) -> "Room":
@@ -288,8 +288,13 @@ class Room(NamedTuple):
         limit = config.runtime.memory_limit_gb
         host = available_memory() if limit is None else int(limit * GIGABYTE)
         is_local = getattr(config.runtime, "address", None) is None
-        has_gpu = is_local and hardware_of(config).gpus > 0
-        return cls(host, free_gpu_memory(config.runtime.device) if has_gpu else None)
+        gpus = hardware_of(config).gpus if is_local else 0
+        if gpus == 0:
+            return cls(host, None)
+
+        # Ray may place a process on any GPU. A local run takes one for each replica.
+        count = gpus if config.runtime.kind == "ray" else config.learner.replicas
+        return cls(host, free_gpu_memory(config.runtime.device, count))
 
     def shortfall(self, config: Config, need: MemoryNeed, fraction: float) -> float:
         """Returns the bytes by which a plan exceeds this fraction of the room.
@@ -317,7 +322,8 @@ def _check_gpu_memory(config: Config, need: MemoryNeed, free: int) -> None:
     problem = (
         f"the run needs about {needed / GIGABYTE:.1f} GB on one GPU, which has "
         f"{free / GIGABYTE:.1f} GB free; lower learner.batch_size, reanalyze.batch_size or "
-        "selfplay.num_games, or set search.device=cpu"
+        "selfplay.num_games, set search.device=cpu, or leave a busy GPU out of "
+        "CUDA_VISIBLE_DEVICES"
     )
     if needed > 2 * free:  # the estimate is for float32, and bfloat16 may halve it
         raise ValueError(problem)

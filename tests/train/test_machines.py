@@ -31,7 +31,7 @@ def use(monkeypatch, machine):
     for module in (roles, memory):
         monkeypatch.setattr(module, "available_memory", lambda: host * 10**9)
     monkeypatch.setattr(hardware, "_own_gpus", lambda device: gpus)
-    monkeypatch.setattr(memory, "free_gpu_memory", lambda device: gpu * 10**9)
+    monkeypatch.setattr(memory, "free_gpu_memory", lambda device, count: gpu * 10**9)
 
 
 @pytest.mark.parametrize("budget", ["runtime.minutes=600", "replay.max_env_steps=10000000"])

@@ -28,11 +28,16 @@ def has_gpu(name: str) -> bool:
     return torch.cuda.is_available() if name == "auto" else name.startswith("cuda")
 
 
-def free_gpu_memory(name: str) -> int | None:
-    """Returns the free bytes of the GPU that `runtime.device` selects; None if there is none."""
+def free_gpu_memory(name: str, count: int) -> int | None:
+    """Returns the least free bytes of `count` GPUs, from the one that `runtime.device` selects on.
+
+    GPUs that this machine lacks are left out. None if it has none.
+    """
     if not torch.cuda.is_available() or name == "cpu":
         return None
-    return int(torch.cuda.mem_get_info(choose_device(name))[0])
+    first = choose_device(name).index or 0
+    indices = [first, *range(first + 1, torch.cuda.device_count())][:count]
+    return min(int(torch.cuda.mem_get_info(index)[0]) for index in indices)
 
 
 def choose_device(name: str) -> torch.device:
