@@ -138,7 +138,7 @@ def _with_single_frames(model: bytes, module: Graph, inputs: tuple[Tensor, ...])
         newest = repeated[name].reshape(-1, count, *frame)[:, -1]
         single[name] = newest.numpy()
         repeated[name] = torch.stack([newest] * count, 1).reshape(-1, *stack)
-    _verify(session, module, list(repeated.values()), single)
+    _verify(session, module, list(repeated.values()), **single)
     return model
 
 
@@ -247,7 +247,7 @@ def _checked_session(model: bytes) -> Any:
     return onnxruntime.InferenceSession(model, providers=["CPUExecutionProvider"])
 
 
-def _verify(session: Any, module: Graph, inputs: Sequence[Tensor], short: Arrays = {}) -> Arrays:
+def _verify(session: Any, module: Graph, inputs: Sequence[Tensor], **short: Any) -> Arrays:
     """Returns the session's outputs, or raises ValueError if they are not the module's.
 
     Args:
