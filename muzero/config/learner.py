@@ -44,6 +44,10 @@ class LearnerConfig:
     """Loss of the values: `cross_entropy` with a two-hot target (MuZero), or the
     `squared_error` of the predicted mean, relative to the variance of the value targets.
     """
+    allow_clamping: bool = False
+    """Continue with a warning if value or reward targets keep lying outside their supports.
+    Otherwise the run stops, since the agent cannot tell such outcomes apart.
+    """
     value_loss_weight: float = limited(0.25, AT_LEAST_0)
     """Weight of the value loss."""
     reward_loss_weight: float = limited(1.0, AT_LEAST_0)

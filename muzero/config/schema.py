@@ -222,6 +222,10 @@ class SelfPlayConfig:
     """With `graph_simulations`: once every nearby action has been played this often in its local
     pattern, exploration heads for unvisited states instead. With null, it only seeks rare patterns.
     """
+    allow_misreading: bool = False
+    """Continue with a warning if a grid or a board reads a cell's value as another one, because
+    neither its space nor random play showed that value. Otherwise the run stops.
+    """
     segment_length: int = limited(200, AT_LEAST_1)
     """Number of positions after which a running episode is sent to the replay buffer as a segment.
     """
