@@ -156,7 +156,8 @@ class LearnerConfig:
     """
     bfloat16: bool | None = False
     """Run the networks in bfloat16; softmax, losses and weights stay in float32. null enables it
-    where it is faster (residual networks on CPUs with AVX512_BF16, Ampere or newer GPUs).
+    where it is faster (residual networks on CPUs with AVX512_BF16, Ampere or newer GPUs). Counts,
+    tables and boards with numbers always use float32.
     """
     backend: str = one_of("auto", "torch", default="auto")
     """`auto` uses fused forward and backward kernels on a CPU; `torch` uses only PyTorch modules

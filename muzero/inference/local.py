@@ -48,7 +48,8 @@ class LocalModel(NetworkModel):
     Args:
         network: Network to copy. Its current weights are used until `load` is called.
         discount: Discount per step (gamma), in (0, 1].
-        bfloat16: Whether to compute and store latents in bfloat16. Heads are decoded in float32.
+        bfloat16: Whether to compute and store latents in bfloat16, if the network allows it. Heads
+            are decoded in float32.
         backend: `torch` calls the network's modules; `auto` uses kernels or CUDA graphs if it can.
         cuda_graph: Whether to replay steps as CUDA graphs on a CUDA device.
         num_threads: Number of CPU threads that split each batch. Does not affect results.
@@ -227,6 +228,9 @@ def make_evaluator(
     if backend not in ("auto", "torch"):
         raise ValueError(f"search.backend is {backend!r}; it must be auto or torch")
     cuda_graph = cuda_graph and backend == "auto"
+    if bfloat16 and not network.allows_bfloat16:
+        _logger.info("search.bfloat16: it would round this task's states, so searches use float32")
+        bfloat16 = False
     dtype = torch.bfloat16 if bfloat16 else torch.float32
     compiled: Evaluator | None = None
     if device.type == "cpu" and backend == "auto":

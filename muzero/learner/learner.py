@@ -4,8 +4,10 @@
 the gradients. `gradients`, `apply` and `keep_up` are the pieces that replicas use.
 """
 
+import logging
 import weakref
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from functools import cache, partial
 from typing import Any
 
@@ -41,6 +43,8 @@ from muzero.learner.target import TargetNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.replay.batch import Batch
 from muzero.replay.storage import Storage
+
+_logger = logging.getLogger(__name__)
 
 
 class Learner(TrainingStep):
@@ -85,6 +89,9 @@ class Learner(TrainingStep):
     ) -> None:
         if problems := list(map(str, field_problems(config, "learner."))):
             raise ValueError("\n".join(problems))
+        if config.bfloat16 and not network.allows_bfloat16:
+            _logger.info("learner.bfloat16: it would round this task's states; using float32")
+            config = replace(config, bfloat16=False)
         keep_freed_memory()
         network = network.to(device).train()
         if len(network.latent_shape) == 3:

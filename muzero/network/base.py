@@ -161,6 +161,8 @@ class MuZeroNetwork(nn.Module, ABC):
     """Weight of the policy's entropy, which is subtracted from the loss."""
     shares_statistics = True
     """Whether BatchNorm uses one set of statistics for a whole unroll; see `step_norm`."""
+    allows_bfloat16 = True
+    """Whether `search.bfloat16` and `learner.bfloat16` apply. Otherwise it runs in float32."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -108,23 +108,24 @@ def _check_gpu(builder: Builder) -> None:
             "the GPU, install a build of PyTorch that supports it, or set runtime.device=cpu"
         ) from error
     free, total = torch.cuda.mem_get_info(device)
-    search_device = builder.search_device(builder.network())
+    network = builder.network()
+    search_device = builder.search_device(network)
     logger.info(
         "%s: %s, %.1f of %.1f GB free; the learner uses %s, searches use %s on %s",
         device,
         torch.cuda.get_device_name(device),
         free / 1e9,
         total / 1e9,
-        _precision(config.learner.bfloat16, device),
-        _precision(config.search.bfloat16, search_device),
+        _precision(config.learner.bfloat16, device, network),
+        _precision(config.search.bfloat16, search_device, network),
         search_device,
     )
-    if config.learner.bfloat16 and not choose_bfloat16(None, device):
+    if config.learner.bfloat16 and network.allows_bfloat16 and not choose_bfloat16(None, device):
         logger.warning(
             "learner.bfloat16=true, but this GPU only emulates bfloat16, which is slower than "
             "float32; set learner.bfloat16=null"
         )
 
 
-def _precision(setting: bool | None, device: torch.device) -> str:
-    return "bfloat16" if choose_bfloat16(setting, device) else "float32"
+def _precision(setting: bool | None, device: torch.device, network: MuZeroNetwork) -> str:
+    return "bfloat16" if network.allows_bfloat16 and choose_bfloat16(setting, device) else "float32"

@@ -1,4 +1,4 @@
-"""The largest derived network of each layout trains and imagines on the GPU, in bfloat16."""
+"""The largest derived network of each layout trains and imagines on the GPU."""
 
 import logging
 
@@ -44,7 +44,7 @@ def test_step_is_captured_and_imagination_waits_rarely(layout, caplog):
         assert counts["syncs"] - before <= 30
 
     learner = builder.learner()
-    assert learner.config.bfloat16
+    assert learner.config.bfloat16 == (layout not in ("counts", "table"))
     with caplog.at_level(logging.INFO):
         replicas = make_replicas(learner, config)
         reports = [each[1] for _ in range(6) for each in replicas.learn(replay.sample(2))]

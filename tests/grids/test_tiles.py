@@ -52,7 +52,8 @@ def test_new_tile_is_flagged_and_counts_as_the_nearest(sprites):
     found = planes(grid, frames)
     np.testing.assert_array_equal(found[..., :-1], planes(grid, known)[..., :-1])
     np.testing.assert_array_equal(found[..., -1], CODES == 2)
-    numbers = TileCodes(grid)(torch.from_numpy(frames)).numpy()[:, grid.entries]
+    with torch.autocast("cpu", torch.bfloat16):  # which must not change the codes
+        numbers = TileCodes(grid)(torch.from_numpy(frames)).numpy()[:, grid.entries]
     bits = (numbers > grid.intervals[0]) & (numbers <= grid.intervals[1])
     np.testing.assert_array_equal(bits, found.reshape(len(frames), -1))
 

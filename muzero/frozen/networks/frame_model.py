@@ -63,6 +63,7 @@ class FrameModel(StochasticNetwork):
         norm: str,
     ) -> None:
         super().__init__()
+        self.allows_bfloat16 = spec.is_binary
         self.spec, self.value_support, self.reward_support = spec, value_support, reward_support
         shape, width = spec.observation_shape, hidden_sizes[-1]
         self.latent_shape = (prod(shape) + 2,)

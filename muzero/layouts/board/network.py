@@ -156,6 +156,7 @@ class BoardNetwork(CategoricalNetwork):
             # Without the passes, it cannot predict the end.
             pays_only_at_end=board.pays_only_at_end and self._remembers,
         )
+        self.allows_bfloat16 = bool(board.is_binary.all())
         self._board = board.height, board.width
         self._scalars = value_support.size, reward_support.size, 1
         num_dense = board.num_unplaced_actions if move_head else spec.num_actions

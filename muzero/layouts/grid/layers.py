@@ -11,6 +11,8 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.network.precision import without_autocast
+
 if TYPE_CHECKING:
     from muzero.layouts.grid.layout import Grid, TiledGrid
 
@@ -87,7 +89,8 @@ class TileCodes(nn.Module):
         """Maps images `[B, *O]` to the codes and then the flags of their cells `[B, 2 H W]`."""
         patches = images.reshape(-1, *self._shape).permute(0, 2, 4, 1, 3, 5)
         patches = patches.flatten(3).flatten(1, 2).float()
-        distances = self.codebook.square().sum(1) - 2.0 * (patches @ self.codebook.T)
+        with without_autocast(images.device):  # a distance is a difference of large terms
+            distances = self.codebook.square().sum(1) - 2.0 * (patches @ self.codebook.T)
         least, codes = distances.min(2)
         is_new = least + patches.square().sum(2) > self._tolerance
         return torch.cat([codes.float(), is_new.float()], 1)

@@ -81,6 +81,7 @@ class GridPrediction(Prediction):
 class GridNetwork(ScalarNetwork):
     """Reads the bits of a grid."""
 
+    allows_bfloat16 = True
     entries: Tensor
     intervals: Tensor
 

@@ -59,6 +59,9 @@ class SpritePrediction(Prediction):
 class SpriteNetwork(ScalarNetwork):
     """Reads the frames of an environment with `env.sprites`."""
 
+    allows_bfloat16 = True
+    """The layers read distances between sprites, which are computed in float32."""
+
     def to_state(self, observation: Tensor) -> Tensor:
         """Returns the frames `[B, S]`, which are the states."""
         return observation.float()

@@ -21,6 +21,7 @@ from muzero.network.base import (
     NetworkOutput,
     NetworkSpec,
 )
+from muzero.network.precision import without_autocast
 from muzero.network.transition import Outcome, Transition
 
 
@@ -69,6 +70,10 @@ class ChangesNetwork(MuZeroNetwork, Generic[PlayerT, ReadingT]):
     A correct prediction therefore adds no error with depth.
     """
 
+    needs_float32 = True
+    """States are copied and compared exactly, so only the layers may use bfloat16."""
+    allows_bfloat16 = False
+    """A layer in bfloat16 reads 501 as 500. A layout may allow it if that cannot matter."""
     transition: Transition[Any]
 
     @abstractmethod
@@ -103,9 +108,10 @@ class ChangesNetwork(MuZeroNetwork, Generic[PlayerT, ReadingT]):
     def recurrent_inference(self, latent: Tensor, action: Tensor) -> NetworkOutput:
         """Applies the transition, and evaluates the predicted states."""
         node = self.unpack(latent)
-        change = self.transition(node.state, node.player, action)
-        outcome = self.transition.outcome(change, node.chance)
-        state, player = self.after(node.state, outcome, node.player)
+        with without_autocast(latent.device):  # the rules do not depend on the precision
+            change = self.transition(node.state, node.player, action)
+            outcome = self.transition.outcome(change, node.chance)
+            state, player = self.after(node.state, outcome, node.player)
         reading = self.read(state, player)
 
         # Nothing is trained on illegal actions. Roots need no such mask, because theirs is known.

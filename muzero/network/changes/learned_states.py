@@ -99,6 +99,8 @@ class LearnedStateNetwork(ScalarNetwork):
         num_unroll_steps: Steps for which training unrolls the transition.
     """
 
+    allows_bfloat16 = True
+    """Learned states are approximate in any precision."""
     transition: LatentTransition
 
     def __init__(

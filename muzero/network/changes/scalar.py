@@ -69,8 +69,6 @@ class ScalarNetwork(ChangesNetwork[None, Reading]):
         transition: A module whose outcomes have a state, a reward and a probability of continuing.
     """
 
-    needs_float32 = True
-    """States are copied and compared exactly, so only the layers may use bfloat16."""
     unit: Tensor
     """The value that an output of 1 stands for. It follows the size of the targets (PopArt)."""
     evidence: Tensor

@@ -5,13 +5,13 @@ along a side of a glimpse, `Y, X` candidate centers along the height and the wid
 """
 
 from collections.abc import Sequence
-from contextlib import nullcontext
 from math import ceil, log2, prod
 
 import torch
 from torch import Tensor, nn
 
 from muzero.network.encoders.difference_conv import DifferenceConv
+from muzero.network.precision import without_autocast
 
 PATCH = 4
 """Kernel size and stride of the first convolution."""
@@ -122,9 +122,7 @@ class Glimpses(nn.Module):
 
     def _blurred(self, image: Tensor) -> Tensor:
         # bfloat16 cannot resolve `TIE_BREAK`, so the learner would crop elsewhere than the actors.
-        device = image.device.type
-        is_mixed = torch.is_autocast_enabled(device)
-        with torch.autocast(device, enabled=False) if is_mixed else nullcontext():
+        with without_autocast(image.device):
             return self.rows.blur @ (image @ self.columns.blur.T)
 
     def forward(self, images: Tensor) -> Tensor:
