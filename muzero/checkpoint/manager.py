@@ -9,10 +9,12 @@ import logging
 import os
 import re
 import shutil
+import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
+from itertools import islice
 from pathlib import Path
 from typing import Self
 
@@ -33,10 +35,15 @@ logger = logging.getLogger(__name__)
 _BEST = "BEST.json"
 _FOLDER = re.compile(r"step_(\d{8,})")
 _TEMPORARY, _REPLACED = ".tmp", ".replaced"
+_INTERIM = "interim"  # an empty part, which marks such a checkpoint
+_INTERIM_KEPT = 2  # the newer one may be damaged, or hold what made the run fail
 
 
 class CheckpointManager:
     """Keeps the `kept` newest checkpoints, the first of every `keep_interval` steps, and the best.
+
+    An interim checkpoint, which the clock or an error caused, does not count as one of these. It is
+    kept until a regular one, or two more interim ones, follow it.
 
     `owner=True` is for the one process that trains in the directory; it removes partial writes of a
     killed process. Readers, such as evaluation and play, use `owner=False`. They also get
@@ -66,18 +73,28 @@ class CheckpointManager:
         self.on_written: Callable[[int, Path], None] = lambda step, path: None
         """Called by `announce` with each complete checkpoint, before a later save can remove it."""
         self._written: list[int] = []
+        self.began_at = time.monotonic()
+        """When the latest save began, or else when this manager was created."""
+        self.write_seconds = 0.0
+        """How long the latest successful save took."""
         if owner:
             self.folder.mkdir(parents=True, exist_ok=True)
             self._recover()
 
     def save(
-        self, step: int, parts: dict[str, Part], *, background: bool = False, best: bool = False
+        self,
+        step: int,
+        parts: dict[str, Part],
+        *,
+        background: bool = False,
+        best: bool = False,
+        interim: bool = False,
     ) -> Path:
         """Writes a checkpoint, optionally marks it as the best, and removes expired ones.
 
         With `background`, a thread writes it, so the parts must be copies that are not modified.
         Its failure is raised by the next `save`, `wait` or `close`. A failed save leaves all older
-        checkpoints intact.
+        checkpoints intact. `interim` has no effect if the step already has a regular checkpoint.
 
         Raises:
             CheckpointError: The disk is full or fails.
@@ -86,6 +103,9 @@ class CheckpointManager:
         if not self._owner:
             raise CheckpointError(f"{self.folder} was opened for reading only")
         self.wait()
+        self.began_at = time.monotonic()
+        if interim and (step not in self.steps() or self._is_interim(step)):
+            parts = parts | {_INTERIM: {}}
         kinds = {name: kind_of(name, part) for name, part in parts.items()}
         plans = {name: plan(name, kinds[name], part) for name, part in parts.items()}
         path = self._path(step)
@@ -297,6 +317,7 @@ class CheckpointManager:
             ) from error
         self._intact[step] = True
         self._retain(step)
+        self.write_seconds = time.monotonic() - self.began_at
         self._written.append(step)
 
     def _put_in_place(self, temporary: Path, path: Path) -> None:
@@ -320,16 +341,29 @@ class CheckpointManager:
                 shutil.rmtree(entry)
 
     def _retain(self, saved: int) -> None:
-        """Removes unprotected checkpoints that are older than the `kept` newest intact ones."""
-        intact: list[int] = []
+        """Removes the unprotected checkpoints that enough newer intact ones have superseded."""
         steps = self.steps()
-        for step in reversed(steps):
-            if len(intact) < self._kept and self._is_intact(step):
-                intact.append(step)
-        protected = {saved, self.best_step} | self.awaited | self._milestones(steps)
-        for step in steps:
-            if len(intact) == self._kept and step < intact[-1] and step not in protected:
-                self._remove(step)
+        interim = [step for step in steps if self._is_interim(step)]
+        regular = [step for step in steps if step not in interim]
+        expired = {
+            *self._superseded(regular, by=regular, count=self._kept),
+            *self._superseded(interim, by=regular, count=1),
+            *self._superseded(interim, by=interim, count=_INTERIM_KEPT),
+        }
+        protected = {saved, self.best_step} | self.awaited | self._milestones(regular)
+        for step in sorted(expired - protected):
+            self._remove(step)
+
+    def _superseded(self, steps: list[int], *, by: list[int], count: int) -> list[int]:
+        """Returns those of `steps` that are older than `count` intact checkpoints among `by`."""
+        newest = list(islice(filter(self._is_intact, reversed(by)), count))
+        return [step for step in steps if len(newest) == count and step < newest[-1]]
+
+    def _is_interim(self, step: int) -> bool:
+        try:
+            return _INTERIM in Checkpoint(self._path(step)).parts
+        except CheckpointError:
+            return False
 
     def _milestones(self, steps: list[int]) -> set[int]:
         """Returns the first saved step of each interval, which is rarely its exact start."""

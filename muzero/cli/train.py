@@ -55,10 +55,11 @@ def train(config: Config) -> float | None:
         metrics = runtime.train()
     except (CheckpointError, ChildDied, FleetStalled, RoleFailed, TrainingDiverged) as error:
         _stop(run_dir, error)
-    except ValueError as error:
-        if shows_traceback(error):
-            raise
-        raise ValueError(f"{error}\n{resume_hint(run_dir, error)}") from error
+    except Exception as error:
+        if isinstance(error, ValueError) and not shows_traceback(error):
+            raise ValueError(f"{error}\n{resume_hint(run_dir, error)}") from error
+        error.add_note(resume_hint(run_dir, error))
+        raise
     with ignoring_closed_output():
         _print_summary(runtime, metrics)
     if was_asked_to_end() and is_sweep():

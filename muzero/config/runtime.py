@@ -30,11 +30,15 @@ class RuntimeConfig:
     Compiling kernels, time while the run is stopped and the final evaluation do not count."""
     checkpoint_interval: int = limited(1_000, AT_LEAST_1)
     """Learner steps between checkpoints."""
+    checkpoint_seconds: float | None = limited(300.0, POSITIVE)
+    """Save an [interim checkpoint](run_directory.md#when-a-run-is-saved) if the last one is this
+    old; null saves none. These take at most `checkpoint_time_fraction` of the time, or 5 % if that
+    is null."""
     checkpoint_time_fraction: float | None = limited(None, Range(0, 1, low_open=True))
     """Postpone checkpoints so that one is in progress for at most this fraction of the time; null
     postpones none."""
     checkpoints_kept: int = limited(3, AT_LEAST_1)
-    """Number of recent checkpoints to keep."""
+    """Number of recent checkpoints to keep, not counting interim ones."""
     checkpoint_keep_interval: int = limited(0, AT_LEAST_0)
     """Permanently keep the first checkpoint in every interval of this many learner steps; 0 keeps
     none."""

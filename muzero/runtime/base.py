@@ -1,7 +1,10 @@
 """The life cycle that all runtimes share: checkpoints, metrics, evaluation and stopping."""
 
 import logging
+import time
 from abc import ABC, abstractmethod
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Self
 
@@ -14,7 +17,7 @@ from muzero.metrics.progress import Progress
 from muzero.report.history import History
 from muzero.report.verdict import verdict
 from muzero.runtime.callbacks import Callbacks
-from muzero.runtime.intervals import Intervals
+from muzero.runtime.intervals import Intervals, is_overdue
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.run_off import run_off
 from muzero.runtime.periodic_evaluation.worker import Evaluation
@@ -70,8 +73,8 @@ class Runtime(ABC):
     def train(self, callbacks: Callbacks | None = None) -> dict[str, float]:
         """Trains until `learner.num_steps`, or until a signal or a callback stops the run.
 
-        The run is saved in either case. A second signal raises KeyboardInterrupt, which ends it
-        immediately without saving.
+        The run is saved in either case, and before an error is raised unless that has damaged the
+        learner. A second signal raises KeyboardInterrupt, which ends it immediately without saving.
 
         Returns:
             The metrics of the last evaluation.
@@ -89,34 +92,69 @@ class Runtime(ABC):
         )
         with self, progress, GracefulStop(progress.message) as stop:
             self._progress = progress
-            self._begin()
-            while self._is_learning and not stop.requested:
-                before = self.learner_step
-                self._advance()
-                self._revise_guesses()
-                self._update_intervals(before)
-                progress.seconds_left = self._seconds_left
-                if self.learner_step > before:
-                    self._run_periodic_tasks(before)
-                progress.tick(self.learner_step, self.totals.env_steps)
-                self.checkpoints.announce()
-                if self._callbacks.stopped_by is not None and self._is_learning:
-                    stop.request(f"{self._callbacks.stopped_by} asked to stop: saving")
-                if self._stop_step is not None and self.learner_step >= self._stop_step:
-                    stop.request(f"stopping after learner step {self.learner_step}")
-            self._end(stop)
-            self._revise_guesses()
+            try:
+                self._loop(progress, stop)
+            except (Exception, SystemExit):  # custom code may call `sys.exit`
+                self._rescue()
+                raise
         if not stop.requested:
             comparison = run_off(config, self.checkpoints, self.evaluations, self.learner_step)
             table = History.of(self.run_dir).table()
             self._log(verdict(config, table, comparison, self.run_dir))
         return self.evaluations.newest
 
+    def _loop(self, progress: Progress, stop: GracefulStop) -> None:
+        self._begin()
+        while self._is_learning and not stop.requested:
+            before = self.learner_step
+            self._advance()
+            self._revise_guesses()
+            self._update_intervals(before)
+            progress.seconds_left = self._seconds_left
+            if self.learner_step > before:
+                self._run_periodic_tasks(before)
+            if self._is_learning and self._is_save_overdue:
+                self._save_interim()
+            progress.tick(self.learner_step, self.totals.env_steps)
+            self.checkpoints.announce()
+            if self._callbacks.stopped_by is not None and self._is_learning:
+                stop.request(f"{self._callbacks.stopped_by} asked to stop: saving")
+            if self._stop_step is not None and self.learner_step >= self._stop_step:
+                stop.request(f"stopping after learner step {self.learner_step}")
+        self._end(stop)
+        self._revise_guesses()
+
+    def _rescue(self) -> None:
+        """Saves the run after an error. Further errors are logged, so that they do not hide it."""
+        callbacks, self._callbacks = self._callbacks, Callbacks()
+
+        def announce(step: int, path: Path) -> None:
+            with self._logging_errors("A callback has failed"):
+                callbacks.checkpoint(step, path)
+
+        self.checkpoints.on_written = announce
+        # Without a checkpoint, the corrected command can use the same directory.
+        if self.learner_step > 0:
+            with self._logging_errors(f"Learner step {self.learner_step} was not saved"):
+                self._save_after_error()
+
+    @contextmanager
+    def _logging_errors(self, what: str) -> Iterator[None]:
+        try:
+            yield
+        except (Exception, SystemExit) as error:
+            self._log(f"{what}: {error}", logging.ERROR)
+
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *error: object) -> None:
-        self.close()
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is None:
+            self.close()
+            return
+        # An environment that has failed may also fail to close.
+        with self._logging_errors("The run was not closed properly"):
+            self.close()
 
     @abstractmethod
     def close(self) -> None:
@@ -135,6 +173,12 @@ class Runtime(ABC):
     @property
     def _is_saving(self) -> bool:
         return self.checkpoints.is_writing
+
+    @property
+    def _is_save_overdue(self) -> bool:
+        age = time.monotonic() - self.checkpoints.began_at
+        is_due = is_overdue(self.config.runtime, age, self.checkpoints.write_seconds)
+        return is_due and not self._is_saving
 
     def _update_intervals(self, before: int) -> None:
         self._intervals.update(
@@ -160,6 +204,18 @@ class Runtime(ABC):
     @abstractmethod
     def _end(self, stop: GracefulStop) -> None:
         """Evaluates the final weights unless a stop was requested, and saves the run."""
+
+    @abstractmethod
+    def _save_interim(self) -> None:
+        """Starts an interim checkpoint, which must not change the course of training."""
+
+    @abstractmethod
+    def _save_after_error(self) -> None:
+        """Saves an interim checkpoint of what is still consistent, and waits for it.
+
+        Raises:
+            CheckpointError: The learner is damaged or lost, or the checkpoint cannot be written.
+        """
 
     def _revise_guesses(self) -> None:
         """Applies and saves the settings that follow from what self-play has refuted."""

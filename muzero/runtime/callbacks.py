@@ -10,7 +10,7 @@ class Callback:
 
     They are called in the process and thread that called `muzero.train`, also with `runtime=ray`.
     Returning False from `on_log` or `on_evaluation` saves the run and stops it, and that method is
-    not called again. An exception ends the run without saving.
+    not called again. An exception saves the run too, and is then raised by `muzero.train`.
     """
 
     def on_log(self, step: int, metrics: Mapping[str, float]) -> bool | None:

@@ -76,6 +76,7 @@ class LocalCollector:
         self.refresher = builder.refresher() if builder.config.reanalyze.takes_leases else None
         self._work: Work | None = None
         self._timer = Stopwatch()
+        self._is_midway = False  # stays True if a chunk of work fails
 
     def begin(self, work: Work) -> None:
         """Starts a chunk of work. Its arrays must not change until `finish`."""
@@ -90,6 +91,7 @@ class LocalCollector:
     def collect(self, work: Work) -> Collected:
         """Does a chunk of work."""
         compiled_before = compile_seconds()
+        self._is_midway = True
         with self._timer.measure("busy"), deferred_warnings() as warnings:
             self._load(work)
             segments: list[Segment] = []
@@ -98,6 +100,7 @@ class LocalCollector:
             refreshed = None
             if work.positions is not None and self.refresher is not None:
                 refreshed = self.refresher.refresh(work.positions)
+        self._is_midway = False
         totals = replace(self.selfplay.totals)
         return Collected(segments, refreshed, totals, compile_seconds() - compiled_before, warnings)
 
@@ -114,6 +117,10 @@ class LocalCollector:
         ):
             meta["imagined_episodes"] = saved
         return arrays, meta
+
+    def state_after_error(self) -> tuple[Arrays, dict[str, Any]]:
+        """Returns `state`, without the episodes if the error has interrupted a move."""
+        return ({}, self.selfplay.lasting_state()) if self._is_midway else self.state()
 
     def restore(self, arrays: Arrays, meta: dict[str, Any], work: Work) -> Restored:
         """Restores the result of `state` and loads the weights of `work`."""
@@ -147,13 +154,16 @@ class ProcessCollector:
     def __init__(self, config: Config) -> None:
         self.child = Child(__name__, config, who="self-play", advice=_ADVICE)
         self.child.get_ready()
+        self._is_working = False
 
     def begin(self, work: Work) -> None:
         """Starts a chunk of work in the child process."""
         self.child.send("collect", work)
+        self._is_working = True
 
     def finish(self) -> Collected:
         """Waits for the results. Raises the errors of `Child.receive`."""
+        self._is_working = False
         start = time.monotonic()
         collected: Collected = self.child.receive()
         add_wait(min(collected.compile_seconds, time.monotonic() - start))
@@ -166,6 +176,12 @@ class ProcessCollector:
     def state(self) -> tuple[Arrays, dict[str, Any]]:
         """Returns self-play's state as arrays and JSON."""
         return self.child.ask("state")
+
+    def state_after_error(self) -> tuple[Arrays, dict[str, Any]]:
+        """Returns what is left of self-play's state. Raises ChildDied if the process has died."""
+        if self._is_working:
+            self.finish()
+        return self.child.ask("state_after_error")
 
     def restore(self, arrays: Arrays, meta: dict[str, Any], work: Work) -> Restored:
         """Restores the result of `state` and loads the weights of `work`."""

@@ -86,6 +86,6 @@ def _seen(checkpoint: Checkpoint) -> tuple[list[int], int] | None:
     games: dict[str, Any] = {
         name.rpartition("/")[2]: array for name, array in checkpoint.arrays("selfplay").items()
     }
-    if games["legal"].dtype != bool:  # bits do not show the exact number of actions
+    if "legal" not in games or games["legal"].dtype != bool:  # bits hide the number of actions
         return None
     return list(games["observation"].shape[1:]), int(games["legal"].shape[-1])

@@ -4,10 +4,21 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
+from muzero.config.runtime import RuntimeConfig
 from muzero.config.schema import Config
 
 MAX_EVALUATIONS = 50
 """Of a run with a time limit. A rating adds up the errors of all matches before it."""
+INTERIM_FRACTION = 0.05
+"""Of the time, for interim checkpoints. One that takes 15 s is still saved every five minutes."""
+
+
+def is_overdue(runtime: RuntimeConfig, age_seconds: float, write_seconds: float) -> bool:
+    """Returns whether an interim checkpoint is due, given the latest one's age and duration."""
+    if runtime.checkpoint_seconds is None:
+        return False
+    fraction = runtime.checkpoint_time_fraction or INTERIM_FRACTION
+    return age_seconds >= max(runtime.checkpoint_seconds, write_seconds / fraction)
 
 
 class Due(NamedTuple):

@@ -2,13 +2,15 @@
 
 import logging
 import math
+from collections.abc import Callable
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 from torch import Tensor
 
-from muzero.checkpoint import Checkpoint, CheckpointError
+from muzero.checkpoint import Checkpoint, CheckpointError, Part
 from muzero.config.schema import Config
 from muzero.data.dataset import Dataset
 from muzero.envs.interface import selfplay_budget
@@ -30,6 +32,7 @@ from muzero.runtime.reanalyze_process import ReanalyzeProcess
 from muzero.runtime.replicas import make_replicas
 from muzero.runtime.report import Reporter
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
+from muzero.runtime.update_guard import UpdateGuard
 from muzero.selfplay import Totals
 from muzero.weights import WeightStore, copy_state, to_arrays
 from reanalyze import Lease, Refresher
@@ -95,6 +98,7 @@ class LocalRuntime(Runtime):
         self.learner, self.replay = builder.learner(), builder.replay()
         self.replicas = make_replicas(self.learner, config)
         held.callback(self.replicas.close)
+        self._guard = UpdateGuard(self.learner)
         self.collector: LocalCollector | ProcessCollector = (
             ProcessCollector(config) if self._overlaps else LocalCollector(builder)
         )
@@ -323,7 +327,8 @@ class LocalRuntime(Runtime):
                 if self.augmenter is not None:
                     batch = self.augmenter(batch)
         with self.timer.measure("learner"):
-            finished = self.replicas.settle() if batch is None else self.replicas.learn(batch)
+            update = self.replicas.settle if batch is None else partial(self.replicas.learn, batch)
+            finished = self._guard.run(update)
         with self.timer.measure("sampling"):
             for done, report, _ in finished:
                 if not report.skipped:
@@ -426,24 +431,41 @@ class LocalRuntime(Runtime):
         except StopRequested:
             return None
 
-    def _try_save(self) -> None:
-        """Saves during training. A failure is logged, and older checkpoints remain intact."""
-        for attempt in (self.checkpoints.wait, self._save):  # previous save, then this one
-            try:
-                attempt()
-            except CheckpointError as error:
-                self._log(str(error), logging.ERROR)
-                self.saved_step = -1
+    def _save_interim(self) -> None:
+        self.saved_step = -1  # self-play may have advanced without a learner step
+        self._try_save(interim=True)
 
-    def _save(self) -> None:
+    def _save_after_error(self) -> None:
+        self._attempt(self.checkpoints.wait)
+        take = partial(snapshot.take_after_error, self._components, self.totals, self.checkpoints)
+        self._save(take, interim=self._is_learning)
+        self.checkpoints.wait()
+
+    def _try_save(self, *, interim: bool = False) -> None:
+        """Saves during training, after the previous save."""
+        self._attempt(self.checkpoints.wait)
+        self._attempt(partial(self._save, interim=interim))
+
+    def _attempt(self, save: Callable[[], None]) -> None:
+        """Logs the failure of a save, after which older checkpoints remain intact."""
+        try:
+            save()
+        except CheckpointError as error:
+            self._log(str(error), logging.ERROR)
+            self.saved_step = -1
+
+    def _save(
+        self, take: Callable[[], dict[str, Part]] | None = None, *, interim: bool = False
+    ) -> None:
         step, best = self.learner_step, self.evaluations.is_best
         self.evaluations.is_best = False
         with self.timer.measure("checkpoint"):
             if step != self.saved_step:
+                if problem := self._guard.problem():
+                    raise CheckpointError(f"no checkpoint is written, because {problem}")
+                parts = snapshot.take(self._components) if take is None else take()
                 # The parts are copies, so writing goes on in a thread while training continues.
-                self.checkpoints.save(
-                    step, snapshot.take(self._components), background=True, best=best
-                )
+                self.checkpoints.save(step, parts, background=True, best=best, interim=interim)
                 self.evaluations.has_news = False
             elif best:
                 self.checkpoints.mark_best(step)

@@ -13,24 +13,62 @@ A checkpoint has these parts:
 """
 
 import logging
+from contextlib import suppress
 from dataclasses import asdict
 
 import numpy as np
 
-from muzero.checkpoint import Checkpoint, Part
+from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Part
 from muzero.runtime.collection import Work
 from muzero.runtime.local_components import LocalComponents
+from muzero.runtime.saved_games import first_games, without_episodes
 from muzero.selfplay import BEGUN_ANEW, Totals
-from muzero.weights import to_arrays
+from muzero.weights import Arrays, to_arrays
 
 logger = logging.getLogger(__name__)
 
 
 def take(run: LocalComponents) -> dict[str, Part]:
     """Returns the parts of a checkpoint as copies, so training can continue during the write."""
+    return _main_parts(run, *run.collector.state()) | _queue_parts(run)
+
+
+def take_after_error(
+    run: LocalComponents, totals: Totals, checkpoints: CheckpointManager
+) -> dict[str, Part]:
+    """Returns the parts of a checkpoint, without the episodes or batches that an error has broken.
+
+    Args:
+        totals: The self-play counters that match the replay buffer.
+        checkpoints: Has the league and the best episode if self-play cannot report them.
+
+    Raises:
+        CheckpointError: The weights may be what has caused the error.
+    """
+    try:
+        arrays, games = run.collector.state_after_error()
+    except Exception as error:  # its process has died, or the environment fails again
+        logger.debug("self-play has no state: %r", error)
+        earlier = checkpoints.newest_valid()
+        arrays, games = {}, {} if earlier is None else first_games(earlier)
+    if not arrays:
+        games = without_episodes(games, run.config, totals)
+    parts = _main_parts(run, arrays, games)
+    if parts["learner_state"]["num_skipped_in_a_row"]:
+        raise CheckpointError("its loss was NaN or infinite")
+    with suppress(RuntimeError, ValueError):  # reanalyze has failed; its batches are sampled again
+        parts |= _queue_parts(run)
+    return parts
+
+
+def _queue_parts(run: LocalComponents) -> dict[str, Part]:
+    queue = run.reanalyze.queue_state() if run.config.replay.save_with_checkpoint else None
+    return {} if queue is None else {"reanalyze_queue": queue[0], "reanalyze_queue_state": queue[1]}
+
+
+def _main_parts(run: LocalComponents, selfplay: Arrays, selfplay_state: Part) -> dict[str, Part]:
     learner, learner_state = run.learner.state()
     replay, replay_state = run.replay.state()
-    selfplay, selfplay_state = run.collector.state()
     published = run.weights.pull_if_newer(None)
     assert published is not None
     version, weights = published
@@ -57,8 +95,6 @@ def take(run: LocalComponents) -> dict[str, Part]:
     }
     if run.config.replay.save_with_checkpoint:
         parts["replay"] = {name: array.copy() for name, array in replay.items()}
-        if (queue := run.reanalyze.queue_state()) is not None:
-            parts["reanalyze_queue"], parts["reanalyze_queue_state"] = queue
     return parts
 
 

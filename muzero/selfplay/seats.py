@@ -16,6 +16,7 @@ from muzero.envs.seats import sample_actions
 from muzero.network.seats import SeatNetwork
 from muzero.replay.episode import Segment
 from muzero.replay.seat_recorder import Moves, SeatRecorder
+from muzero.selfplay.selfplay import NO_EPISODES
 from muzero.selfplay.tally import Tally, Totals
 
 EXPLORATION = 0.5
@@ -128,8 +129,11 @@ class SeatPlay:
             "moves": self._moves.copy(),
             "scores": self._scores.copy(),
         }
-        return arrays, {
-            "env": self.env.state(),
+        return arrays, {"env": self.env.state(), **self.lasting_state()}
+
+    def lasting_state(self) -> dict[str, Any]:
+        """Returns the JSON of `state` that is still valid if `play` has failed."""
+        return {
             "rng": self._rng.bit_generator.state,
             "totals": asdict(self.totals),
             "sums": self._tally.state(),
@@ -141,6 +145,8 @@ class SeatPlay:
         self.totals = Totals(**meta["totals"])
         self._tally.restore(meta["sums"])
         try:
+            if "env" not in meta:
+                raise ValueError(NO_EPISODES)
             self._time_step = self.env.restore(meta["env"])
             self._recorder.restore(arrays)
         except ValueError as error:

@@ -41,6 +41,8 @@ from muzero.selfplay.tally import Tally, Totals
 
 BEGUN_ANEW = "%s begins new episodes, since its unfinished ones cannot be continued: %s"
 """Log format for a failed `SelfPlay.restore`; the arguments are the actor and the reason."""
+NO_EPISODES = "the checkpoint does not hold them"
+"""The reason for a state without the entry `env`, such as one that was saved after an error."""
 
 
 class SelfPlay:
@@ -346,7 +348,7 @@ class SelfPlay:
             "moves": self.moves.copy(),
             "scores": self._scores.copy(),
         }
-        seats, league = self._opponents.state()
+        seats, _ = self._opponents.state()
         arrays |= self.openings.state() | self._exploration.state() | self._held.state() | seats
         if self._idle_reward is not None:
             arrays |= self._loops.state()
@@ -354,16 +356,19 @@ class SelfPlay:
             arrays |= self._outcomes.state()
         if self._planned is not None:
             arrays |= self._planned.state()
+        return arrays, {"env": self.env.state(), "trees": tree_kind, **self.lasting_state()}
+
+    def lasting_state(self) -> dict[str, Any]:
+        """Returns the JSON of `state` that is still valid if `play` has failed."""
         meta = {
-            "env": self.env.state(),
             "rng": self._rng.bit_generator.state,
             "totals": asdict(self.totals),
             "sums": self._tally.state(),
-            "trees": tree_kind,
         }
         if best := self.best_episode.state():
             meta["best_episode"] = best
-        return arrays, meta | league
+        _, league = self._opponents.state()
+        return meta | league
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]], meta: dict[str, Any]) -> str | None:
         """Restores the result of `state`.
@@ -386,6 +391,8 @@ class SelfPlay:
         return None
 
     def _restore_episodes(self, arrays: dict[str, npt.NDArray[Any]], meta: dict[str, Any]) -> None:
+        if "env" not in meta:
+            raise ValueError(NO_EPISODES)
         if len(arrays["moves"]) != self.env.batch_size:
             raise ValueError(
                 f"{len(arrays['moves'])} games were saved, and {self.env.batch_size} are played now"

@@ -27,7 +27,7 @@ from muzero.storage.first_start import FirstStart
 from muzero.storage.lock import RunLock
 from muzero.storage.runs import run_folder
 from muzero.train.env_argument import check_env_argument, reject_environment
-from muzero.train.preparation import prepare
+from muzero.train.preparation import prepare, resume_hint
 from muzero.train.resolve.order import Resolver
 
 logger = logging.getLogger(__name__)
@@ -92,6 +92,8 @@ def _train(config: Config, settings: Sequence[str], callbacks: Callbacks) -> Run
     except Exception as error:
         if hint := new_run_hint(Path(config.run_dir), error):
             error.args = (f"{error}\n{hint}",)
+        else:
+            error.add_note(resume_hint(Path(config.run_dir)))
         raise
     return Run(config.run_dir)
 

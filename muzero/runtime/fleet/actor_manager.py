@@ -89,6 +89,7 @@ class ActorManager:
         self._seconds, self._clock = seconds, clock
         self._actors: dict[tuple[str, int], ManagedActor] = {}
         self._calls: dict[Any, _Call] = {}
+        self._restarted_role: str | None = None
         self.restarts = 0
         """Number of restarts so far."""
 
@@ -157,7 +158,7 @@ class ActorManager:
             if now > call.deadline and reference in self._calls:
                 self.lose(call.actor, f"no response to {call.what!r} by its deadline")
         for actor in list(self._actors.values()):
-            if actor.handle is None and now >= actor.retry_at:
+            if actor.handle is None and self._is_restarted(actor) and now >= actor.retry_at:
                 self.restarts += 1
                 self._begin(actor)
 
@@ -169,7 +170,15 @@ class ActorManager:
         self._on_lost(actor, reason)
         for call in dropped:
             call.answer.fail(ActorLost(actor.name))
-        actor.retry_at = self._clock() + actor.failures.note(reason)
+        if self._is_restarted(actor):
+            actor.retry_at = self._clock() + actor.failures.note(reason)
+
+    def restart_only(self, role: str) -> None:
+        """Stops restarting the other roles, and counting their failures, because the run ends."""
+        self._restarted_role = role
+
+    def _is_restarted(self, actor: ManagedActor) -> bool:
+        return self._restarted_role in (None, actor.role)
 
     def close(self) -> None:
         """Stops all actors."""
@@ -213,8 +222,11 @@ class ActorManager:
             answer = ray.get(reference, timeout=self._seconds)
         except ray.exceptions.RayError as error:
             if isinstance(own_error(error), self._fatal):
+                self.remove(actor)
                 raise own_error(error) from error
-            self.lose(actor, f"asked to {call.what}: {describe(error)}")
-            call.answer.fail(ActorLost(actor.name))
+            try:
+                self.lose(actor, f"asked to {call.what}: {describe(error)}")
+            finally:  # a checkpoint may await it, and is still needed after `RoleFailed`
+                call.answer.fail(ActorLost(actor.name))
             return
         call.answer.give(answer)

@@ -47,6 +47,7 @@ class Roles:
         checkpoint: The checkpoint to resume from; None starts a new run.
         dataset: The recorded data for shards that start empty; None if there are none.
         log: Logs a message for the user.
+        wait_for_save: Waits for a background save, and handles its failure.
         on_learner_done: Called with the learner step at which training has ended.
         on_learner_rewound: Called with the step from which a restarted learner continues.
         on_actor_lost: Called with each lost actor.
@@ -62,6 +63,7 @@ class Roles:
         *,
         dataset: Dataset | None = None,
         log: Callable[[str], None],
+        wait_for_save: Callable[[], None],
         on_learner_done: Callable[[int], None],
         on_learner_rewound: Callable[[int], None],
         on_actor_lost: Callable[[ManagedActor], None],
@@ -72,6 +74,7 @@ class Roles:
         self._log, self._on_learner_done = log, on_learner_done
         self._on_learner_rewound = on_learner_rewound
         self._on_actor_lost = on_actor_lost
+        self._wait_for_save = wait_for_save
         self.num_workers = placement.first_workers
         """Target number of workers."""
         self.leaving: set[int] = set()
@@ -296,11 +299,7 @@ class Roles:
         """Returns the run's initial checkpoint, or the latest one for a restarted actor."""
         if actor.incarnation == 0:
             return self._checkpoint
-        try:
-            self._checkpoints.wait()
-        # a background save failed; earlier checkpoints still exist
-        except CheckpointError as error:
-            self._log(str(error))
+        self._wait_for_save()
         try:
             # The run may have resumed from a checkpoint that is only partly intact.
             return self._checkpoints.newest_valid() or self._checkpoint

@@ -19,10 +19,13 @@ from muzero.runtime.fleet.messages import SAVED_WORKERS
 from muzero.runtime.fleet.tasks import ActorLost, Answer, begin
 from muzero.runtime.fleet.training import Snapshot
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
+from muzero.runtime.saved_games import without_episodes
+from muzero.selfplay import Totals
 from muzero.weights import Arrays, to_arrays, to_tensors
 
 _SNAPSHOT_SECONDS = 60.0
 _LAST_SECONDS = 600.0  # for the last checkpoint
+_LONGEST_DELAY = 60.0  # between attempts to write a checkpoint, as on a full disk
 
 
 def part_name(name: str, index: int) -> str:
@@ -100,6 +103,11 @@ class Saver:
         """Whether the roles' states are being collected."""
         self._has_lost = False  # the learner or a shard, during the collection
         self._evaluates = False
+        self._is_due = self._is_regular_due = False
+        self._is_interim = False  # of the checkpoint in progress
+        self._retry_at = self._delay = 0.0
+        # The latest JSON of each saved worker's groups, which outlasts the worker.
+        self._games: dict[int, list[dict[str, Any]]] = {}
         self._logs_to_forget: dict[int, int] | None = None
         self._outcomes: list[dict[str, float]] = []
         self._has_saved = False  # a checkpoint was taken since this was reset
@@ -109,30 +117,47 @@ class Saver:
         self.saved_step = -1
         self.evaluations = evaluations
 
-    def begin(self, *, evaluates: bool) -> None:
-        """Starts a checkpoint unless one is in progress, and optionally an evaluation of it."""
+    def begin(self, *, evaluates: bool, interim: bool = False) -> None:
+        """Requests a checkpoint, and optionally an evaluation of it.
+
+        It stays due until it is written. `poll` starts it if that is not possible now, and again if
+        it fails.
+        """
         self._evaluates |= evaluates
-        if self.is_collecting or self._actors.get(LEARNER) is None:
+        self._make_due(interim=interim)
+        self._start()
+
+    def _make_due(self, *, interim: bool) -> None:
+        self._is_due = True
+        self._is_regular_due |= not interim
+
+    def _start(self) -> None:
+        """Starts collecting the states if a checkpoint is due and possible."""
+        is_busy = self.is_collecting or self._checkpoints.is_writing
+        if not self._is_due or is_busy or self._actors.get(LEARNER) is None:
+            return
+        self.wait()
+        if time.monotonic() < self._retry_at:
             return
         if len(self._actors.serving(SHARD)) < len(self._actors.all(SHARD)):
             return  # an incomplete buffer would be worse than the previous checkpoint
         self.is_collecting, self._has_lost = True, False
+        self._is_interim = not self._is_regular_due
+        self._is_due = self._is_regular_due = False
         begin(self._collect())
 
     def poll(self) -> None:
-        """Handles a finished save or evaluation."""
+        """Handles a finished save or evaluation, and starts a postponed checkpoint."""
         if self._checkpoints.is_writing:  # marking the best checkpoint would block
             return
-        if self._logs_to_forget is not None:
-            logs, self._logs_to_forget = self._logs_to_forget, None
-            if self._wait():
-                for actor in self._actors.serving(SHARD):
-                    if actor.index in logs:
-                        actor.handle.forget_before.remote(logs[actor.index])
+        self.wait()
         if (found := self.evaluations.take()) is not None:
             self._outcomes.append(found)
+        self._start()
 
-    def finish(self, poll_fleet: Callable[[], None], *, stops: Callable[[], bool]) -> None:
+    def finish(
+        self, poll_fleet: Callable[[], None], *, stops: Callable[[], bool], interim: bool = False
+    ) -> None:
         """Saves and evaluates the final weights, calling `poll_fleet` to keep the fleet running.
 
         Evaluations can be slow, so the checkpoint is saved first. Once `stops` returns True, they
@@ -143,14 +168,15 @@ class Saver:
         """
         self._save_all(poll_fleet)
         self._evaluates = False
-        self._save_last(poll_fleet, evaluates=self._config.evaluation.games > 0 and not stops())
+        evaluates = self._config.evaluation.games > 0 and not stops()
+        self._save_last(poll_fleet, evaluates=evaluates, interim=interim)
         while self.evaluations.due and not stops():
             poll_fleet()
         for step in self.evaluations.due:
             self._log(f"the evaluation of learner step {step} is left to the resumed run")
         if self.evaluations.has_news:
             self.saved_step = -1
-            self._save_last(poll_fleet, evaluates=False)
+            self._save_last(poll_fleet, evaluates=False, interim=interim)
 
     @property
     def num_outcomes(self) -> int:
@@ -166,17 +192,21 @@ class Saver:
         self._has_lost |= actor.role in (LEARNER, SHARD)
 
     def restore(self, checkpoint: Checkpoint) -> None:
-        """Restores the evaluations' state from a checkpoint."""
+        """Restores the evaluations' state, and what outlasts the workers, from a checkpoint."""
         self.evaluations.restore(checkpoint.json("state")["saver"], checkpoint)
         if RECORD_PART in checkpoint.parts:
             self._record = checkpoint.json(RECORD_PART)["groups"]
+        for index in range(SAVED_WORKERS):
+            if (name := part_name("selfplay_state", index)) in checkpoint.parts:
+                self._games[index] = checkpoint.json(name)["groups"]
 
     async def _collect(self) -> None:
         """Collects the states of all roles, the learner's last, and saves them."""
         try:
             snapshot, parts, logs = await self._states()
         except ActorLost:
-            self._log("Skipping a checkpoint, because a role was lost while it was being taken.")
+            self._log("Postponing a checkpoint, because a role was lost while it was being taken.")
+            self._make_due(interim=self._is_interim)
             return
         finally:
             self.is_collecting = False
@@ -207,9 +237,11 @@ class Saver:
                 if index < SAVED_WORKERS:
                     parts[part_name("selfplay", index)] = arrays
                     parts[part_name("selfplay_state", index)] = state
+                    self._games[index] = state["groups"]
                 else:
                     records = [*self._record, *state["groups"]]
                     self._record = sorted(records, key=lambda x: x["best_episode"]["best"][0])[-1:]
+        parts = self._lost_workers(parts) | parts
         if self._record:
             parts[RECORD_PART] = {"groups": self._record}
         learner = self._actors.get(LEARNER)
@@ -224,6 +256,19 @@ class Saver:
             raise ActorLost
         return snapshot, parts, logs
 
+    def _lost_workers(self, parts: dict[str, Part]) -> dict[str, Part]:
+        """Returns the league and the best episode of the saved workers that `parts` lacks."""
+        lost: dict[str, Part] = {}
+        for index, groups in self._games.items():
+            if part_name("selfplay", index) not in parts:
+                lasting = [
+                    without_episodes(each, self._config, Totals(**each["totals"]), index, number)
+                    for number, each in enumerate(groups)
+                ]
+                lost[part_name("selfplay", index)] = {}
+                lost[part_name("selfplay_state", index)] = {"groups": lasting}
+        return lost
+
     def _ask_state(self, actor: ManagedActor) -> Answer:
         is_saved = actor.role == SHARD or actor.index < SAVED_WORKERS
         method = actor.handle.state if is_saved else actor.handle.records
@@ -231,12 +276,15 @@ class Saver:
 
     def _save(self, snapshot: Snapshot, parts: dict[str, Part], logs: dict[int, int]) -> None:
         self._has_saved = True
+        if snapshot.problem is not None:
+            self._fail(CheckpointError(f"no checkpoint is written, because {snapshot.problem}"))
+            return
         step, evaluations = snapshot.step, self.evaluations
         if self._evaluates and step not in (evaluations.newest_step, *evaluations.due):
             self._evaluates = False
             evaluations.begin(step, snapshot.acting)
             self.saved_step = -1  # save again if needed, to record the evaluation
-        if step != self.saved_step:
+        if step != self.saved_step or self._is_interim:
             state = {**self._state(), "saver": evaluations.state()}
             parts |= {
                 "learner": to_tensors(snapshot.tensors),
@@ -246,31 +294,45 @@ class Saver:
                 "config": asdict(self._config),
                 **evaluations.parts(),
             }
-            self._wait()  # so that the previous save's failure is not blamed on this one
-            self._checkpoints.save(step, parts, background=True)
-            self.saved_step, self._logs_to_forget = step, logs
+            self._checkpoints.save(step, parts, background=True, interim=self._is_interim)
+            self.saved_step = -1 if self._is_interim else step
+            self._logs_to_forget = logs
             self._failure, evaluations.has_news = None, False
 
-    def _wait(self) -> bool:
+    def wait(self) -> None:
         """Waits for a background save. A failure is logged, and older checkpoints remain intact."""
+        logs, self._logs_to_forget = self._logs_to_forget, None
+        if logs is None:
+            return
         try:
             self._checkpoints.wait()
         except CheckpointError as error:
-            self._log(str(error))
-            self.saved_step, self._failure = -1, error
-            return False
-        return True
+            self._fail(error)
+            return
+        self._delay = 0.0
+        for actor in self._actors.serving(SHARD):
+            if actor.index in logs:
+                actor.handle.forget_before.remote(logs[actor.index])
 
-    def _save_last(self, poll_fleet: Callable[[], None], *, evaluates: bool) -> None:
+    def _fail(self, error: CheckpointError) -> None:
+        """Makes the checkpoint due again: at once, and after further failures with a back-off."""
+        self._log(str(error))
+        self.saved_step, self._failure = -1, error
+        self._make_due(interim=self._is_interim)
+        self._retry_at = time.monotonic() + self._delay
+        self._delay = min(2.0 * self._delay + 1.0, _LONGEST_DELAY)
+
+    def _save_last(self, poll_fleet: Callable[[], None], *, evaluates: bool, interim: bool) -> None:
         """Saves a checkpoint, first waiting for the restart of any lost role that it needs."""
         deadline = time.monotonic() + _LAST_SECONDS
         self._has_saved = False
         while not self._has_saved:
             if not self.is_collecting:
-                self.begin(evaluates=evaluates)
+                self._retry_at = 0.0
+                self.begin(evaluates=evaluates, interim=interim)
             self._poll_until(deadline, poll_fleet)
-        self._checkpoints.wait()
-        if self._failure is not None:  # `poll` has already caught it
+        self.wait()
+        if self._failure is not None:
             raise self._failure
 
     def _save_all(self, poll_fleet: Callable[[], None]) -> None:

@@ -2,11 +2,12 @@
 
 import time
 import uuid
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from muzero.checkpoint import Checkpoint
+from muzero.checkpoint import Checkpoint, CheckpointError
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.data.dataset import Dataset
@@ -110,6 +111,7 @@ class FleetRuntime(Runtime):
             self.scheduler,
             dataset=Dataset(config, builder.spec) if config.data.paths else None,
             log=self._log,
+            wait_for_save=lambda: self.saver.wait(),
             on_learner_done=self._note_learner_done,
             on_learner_rewound=self._note_rewound,
             on_actor_lost=self._note_lost,
@@ -326,10 +328,30 @@ class FleetRuntime(Runtime):
             self._reporter.forget_shard(actor.index)
 
     def _end(self, stop: GracefulStop) -> None:
-        """Stops the learner and drains the leases, then saves, evaluates and logs."""
         if not stop.requested:
             self._last_step = self._learner_step
-        learner, stopped = self.actors.get(LEARNER), stop.requested and self._is_learning
+        self._wind_down(partial(self._poll_once, grants=False), stops=lambda: stop.requested)
+
+    def _save_interim(self) -> None:
+        self.saver.begin(evaluates=False, interim=True)
+
+    def _save_after_error(self) -> None:
+        def poll() -> None:
+            if self.actors.get(LEARNER) is None:
+                raise CheckpointError("the learner has failed")
+            self._poll_once(grants=False)
+
+        if self.learner_step == self._first_step:
+            return
+        self.actors.restart_only(SHARD)  # a checkpoint needs all shards, but no worker
+        poll()
+        self._wind_down(poll, stops=lambda: True, interim=self._is_learning)
+
+    def _wind_down(
+        self, poll: Callable[[], None], *, stops: Callable[[], bool], interim: bool = False
+    ) -> None:
+        """Stops the learner and drains the leases, then saves, evaluates and logs."""
+        learner, stopped = self.actors.get(LEARNER), stops() and self._is_learning
         if stopped and learner is not None:
             learner.handle.stop.remote()
         deadline = time.monotonic() + _LAST_LEASES_SECONDS
@@ -337,12 +359,12 @@ class FleetRuntime(Runtime):
             (stopped and self._is_learning and self.actors.get(LEARNER) is not None)
             or any(actor.num_calls for actor in self.actors.serving(WORKER))
         ):
-            self._poll_once(grants=False)
-        self.saver.finish(partial(self._poll_once, grants=False), stops=lambda: stop.requested)
+            poll()
+        self.saver.finish(poll, stops=stops, interim=interim)
         deadline = time.monotonic() + _LAST_LEASES_SECONDS
         self._polling.ask_shards(self._roles.newest_version)
         while time.monotonic() < deadline and self._polling.awaits_shards:
-            self._poll_once(grants=False)
+            poll()
         self.scheduler.settle_shards(self._reporter.inserted)
         self._log_metrics()
 

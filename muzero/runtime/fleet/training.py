@@ -22,6 +22,7 @@ from muzero.runtime.fleet.loader import Loader, SampleCalls, WaitAccount
 from muzero.runtime.fleet.messages import LearnerStatus, PriorityUpdate, ShardAddress
 from muzero.runtime.replicas import Finished, Replicas, make_replicas
 from muzero.runtime.report import step_metrics
+from muzero.runtime.update_guard import UpdateGuard
 from muzero.weights import Arrays, to_arrays, to_tensors
 from reanalyze.batch_queue import max_weights_age
 
@@ -50,6 +51,8 @@ class Snapshot:
     meta: dict[str, Any]
     acting: Arrays
     version_offset: int
+    problem: str | None = None
+    """Why it must not be saved."""
 
 
 class Training:
@@ -77,6 +80,7 @@ class Training:
         self._publish_seconds = config.runtime.publish_seconds
         self._learner, self._augmenter = builder.learner(), builder.augmenter(incarnation)
         self._replicas = replicate(self._learner, config)
+        self._guard = UpdateGuard(self._learner)
         self._offset = 0
         self._waits = WaitAccount()
         self._loader = Loader(
@@ -224,7 +228,7 @@ class Training:
 
     def _learn(self, work: Callable[[], list[Finished]]) -> None:
         start = time.monotonic()
-        finished = work()
+        finished = self._guard.run(work)
         busy = time.monotonic() - start
         self._loader.note_version(self.version)
         with self._lock:
@@ -316,7 +320,6 @@ class Training:
 
     def _take_snapshot(self) -> Snapshot:
         tensors, meta = self._learner.state()
-        acting = self._learner.acting_weights()
-        return Snapshot(
-            self._learner.num_steps_done, to_arrays(tensors), meta, to_arrays(acting), self._offset
-        )
+        acting = to_arrays(self._learner.acting_weights())
+        step = self._learner.num_steps_done
+        return Snapshot(step, to_arrays(tensors), meta, acting, self._offset, self._guard.problem())

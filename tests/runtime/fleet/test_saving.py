@@ -14,6 +14,7 @@ from muzero.runtime.fleet.actor_manager import (
     EVALUATOR,
     GATEKEEPER,
     LEARNER,
+    SHARD,
     STORE,
     WORKER,
     ManagedActor,
@@ -29,6 +30,8 @@ from muzero.runtime.periodic_evaluation.evaluator import PICTURE
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.worker import Evaluated
 from tests.runtime.fleet.roles import small
+from tests.runtime.runs import until
+from tests.runtime.test_local_failures import full_disk
 
 REPORT = {"opponent": "random", "games": 4, "wins": 3, "draws": 1, "losses": 0, "games_played": 4}
 IMAGE = np.zeros((4, 6, 3), np.uint8)
@@ -59,7 +62,7 @@ class FakeActors:
         return [actor for actor in self.actors if role in (None, actor.role)]
 
     def serving(self, role):
-        return self.all(role)
+        return [actor for actor in self.all(role) if actor.serves]
 
     def ask(self, actor, what, reference, *, seconds=None):
         actor.num_calls += 1
@@ -372,3 +375,64 @@ def test_checkpoint_does_not_grow_with_the_workers(tmp_path):
         saved = checkpoints.load(10)
     assert sum(name.startswith("selfplay") for name in saved.parts) == 5
     assert best_episode(saved) == (1, [11], 0)
+
+
+@pytest.mark.parametrize("obstacle", ["restarting shard", "lost shard", "failed write", "busy"])
+def test_due_checkpoint_is_postponed_until_it_can_be_written(tmp_path, monkeypatch, obstacle):
+    shard = actor(SHARD)
+    shard.handle.state = Method()
+    actors = FakeActors(actor(LEARNER), shard, actor(EVALUATOR))
+
+    def answer(step: int) -> None:
+        actors.answer(({}, {"cut": None}), "return its state")
+        actors.answer(Snapshot(step, WEIGHTS, {}, WEIGHTS, 0), "return its state")
+        until(lambda: not checkpoints.is_writing)
+
+    with CheckpointManager(tmp_path / "checkpoints", kept=3) as checkpoints:
+        saver = make_saver(tmp_path, actors, checkpoints)
+        shard.serves = obstacle != "restarting shard"
+        saver.begin(evaluates=False, interim=obstacle == "busy")
+        if obstacle == "lost shard":
+            actors.lose(shard)
+        elif obstacle == "failed write":
+            with monkeypatch.context() as patch:
+                patch.setattr("muzero.checkpoint.manager.write_synced", full_disk)
+                answer(59)
+        elif obstacle == "busy":
+            saver.begin(evaluates=False)
+            answer(59)
+        shard.serves = True
+        saver.poll()
+        answer(64)
+        saver.poll()
+        assert checkpoints.steps() == [64] and "interim" not in checkpoints.load(64).parts
+        assert not actors.waiting
+
+
+def test_damaged_learner_is_not_saved(tmp_path):
+    actors = FakeActors(actor(LEARNER))
+    damaged = Snapshot(5, WEIGHTS, {}, WEIGHTS, 0, problem="half an update")
+    with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
+        saver = make_saver(tmp_path, actors, checkpoints)
+        with pytest.raises(CheckpointError, match="half an update"):
+            saver.finish(lambda: actors.answer(damaged), stops=lambda: True)
+        assert checkpoints.steps() == []
+
+
+def test_league_and_best_episode_outlast_a_lost_worker(tmp_path):
+    worker = actor(WORKER)
+    worker.handle.state = Method()
+    actors = FakeActors(actor(LEARNER), worker)
+    lasting = {"league": {"names": ["a"]}, "best_episode": {"start": 1, "best": [3, [0]]}}
+    with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
+        saver = make_saver(tmp_path, actors, checkpoints)
+        saver.begin(evaluates=False)
+        actors.answer((WEIGHTS, {"groups": [{"env": {}, "totals": {}, **lasting}]}))
+        answer_states(saver, actors, 10)
+        checkpoints.wait()
+        worker.serves = False
+        save(saver, actors, 20, evaluates=False)
+        saved = checkpoints.load(20)
+    (games,) = saved.json("selfplay_state")["groups"]
+    assert games["league"] == lasting["league"] and "env" not in games
+    assert best_episode(saved) == (1, [0], 3)

@@ -24,7 +24,7 @@ def start(monkeypatch: pytest.MonkeyPatch):
         placement = SimpleNamespace(
             first_workers=num_workers, gpus=gpus, make=lambda _: MagicMock()
         )
-        names = ("log", "on_learner_done", "on_learner_rewound", "on_actor_lost")
+        names = ("log", "wait_for_save", "on_learner_done", "on_learner_rewound", "on_actor_lost")
         callbacks = dict.fromkeys(names, lambda _: None)
         roles = Roles(small(), placement, checkpoint, None, None, **callbacks)
         roles.begin()
