@@ -93,6 +93,7 @@ def compare(run: str, options: argparse.Namespace) -> None:
     times = " and ".join(f"{1e3 * x.seconds / x.num_moves:.0f}" for x in (player, rival))
     print(
         f"  {result['wins']} won, {result['draws']} drawn and {result['losses']} lost, "
+        f"{result['undecided']} truncated, "
         f"with {times} ms per move"
     )
 

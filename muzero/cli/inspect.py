@@ -187,7 +187,7 @@ def _games(run_dir: Path, arguments: InspectArguments) -> None:
         return
     print(path)
     for number, record in enumerate(records):
-        result = "won" if record.score > 0 else "lost" if record.score < 0 else "drawn"
+        result = record.outcome + " (truncated)" * record.cut
         print(f"{number:4d}  seat {record.setup.first_seat}  {result:5}  {list(record.actions)}")
 
 
@@ -205,6 +205,7 @@ def _game(run_dir: Path, arguments: InspectArguments) -> None:
     state = _initial_state(run_dir)
     print(
         f"{path}, game {index}: the agent has seat {record.setup.first_seat}, score {record.score}"
+        + ", truncated" * record.cut
     )
     for number, action in enumerate(record.actions):
         opening = " (opening)" if number < len(record.setup.opening) else ""

@@ -138,6 +138,7 @@ def _score(
         if "scores" in report:
             scores += report["scores"]
         else:
-            scores += [1.0] * report["wins"] + [0.5] * report["draws"] + [0.0] * report["losses"]
+            halves = report["draws"] + report["undecided"]
+            scores += [1.0] * report["wins"] + [0.5] * halves + [0.0] * report["losses"]
     error = float(np.std(scores)) / math.sqrt(max(len(scores) - 1, 1))
     return Score(simulations=simulations, mean=float(np.mean(scores)), standard_error=error)

@@ -22,7 +22,9 @@ from muzero.envs.open_spiel.loading import sample_chance
 from muzero.envs.open_spiel.returns import returns_of
 from muzero.evaluation.base import RESIGN, ExternalPlayer, Player
 from muzero.evaluation.exact import TOLERANCE, ExactValues, position_key
-from muzero.evaluation.statistics import first_of_each, tally
+from muzero.evaluation.patience import UNLIMITED, Patience
+from muzero.evaluation.progress import note_games
+from muzero.evaluation.statistics import first_of_each, result_of, tally
 from muzero.host.durable import replace_file
 from muzero.host.engine_command import PREFIXES, engine_label
 
@@ -52,9 +54,9 @@ class GameRecord:
     actions: tuple[int, ...]
     """All actions from the initial position, including the opening and chance outcomes."""
     score: float
-    """Return of the match's first player minus that of the second; 0 at `max_moves`."""
+    """Return of the match's first player minus that of the second; if truncated, so far."""
     cut: bool = False
-    """Whether the game was truncated at the move limit."""
+    """Whether the game was truncated, by a move limit or because it showed no sign of ending."""
     resigned: bool = False
     """Whether the loser resigned after the last action."""
     adjudicated: bool = False
@@ -63,6 +65,18 @@ class GameRecord:
     """Whether a repeated position ended this game of Go, which was then scored by area."""
     fingerprint: str = ""
     """Identifies a Gymnasium game, whose first action is a seed that may make no difference."""
+
+    @property
+    def result(self) -> float | None:
+        """The score; None if the game was truncated while neither player was ahead."""
+        return result_of(self.score, self.cut)
+
+    @property
+    def outcome(self) -> str:
+        """`won`, `drawn`, `lost` or `undecided`, for the match's first player."""
+        if self.result is None:
+            return "undecided"
+        return "won" if self.score > 0 else "lost" if self.score < 0 else "drawn"
 
     def to_json(self) -> dict[str, Any]:
         """Convert the record to JSON types, for `from_json`."""
@@ -157,9 +171,9 @@ class MatchResult:
         """
         records = self.distinct()
         return {
-            **tally([record.score for record in records]),
-            "as_first": tally([r.score for r in records if r.setup.first_seat == 0]),
-            "as_second": tally([r.score for r in records if r.setup.first_seat == 1]),
+            **tally([record.result for record in records]),
+            "as_first": tally([r.result for r in records if r.setup.first_seat == 0]),
+            "as_second": tally([r.result for r in records if r.setup.first_seat == 1]),
             "games_played": len(self.records),
             "duplicate_games": len(self.records) - len(records),
             "cut_games": sum(record.cut for record in records),
@@ -267,17 +281,18 @@ def play_games(
     setups: Sequence[Setup],
     *,
     max_moves: int | None = None,
+    patience: Patience = UNLIMITED,
 ) -> list[GameRecord]:
     """Play the games of `setups` as one batch.
 
-    Games that reach `max_moves` actions are truncated and count as draws.
+    Games that reach `max_moves` actions, or that `patience` gives up on, are truncated.
     """
     external = [player for player in (first, second) if isinstance(player, ExternalPlayer)]
     states = [opening_state(game, setup) for setup in setups]
     with ExitStack() as running:
         for player in external:
             running.callback(player.close)
-        resigned = _play_to_end(first, second, states, setups, max_moves)
+        resigned = _play_to_end(first, second, states, setups, max_moves, patience)
         return [
             _resignation(state, setup) if row in resigned else _record(state, setup, external)
             for row, (state, setup) in enumerate(zip(states, setups, strict=True))
@@ -290,6 +305,7 @@ def _play_to_end(
     states: Sequence[GameState],
     setups: Sequence[Setup],
     max_moves: int | None,
+    patience: Patience,
 ) -> set[int]:
     """Advance `states` in place. Return the indices of those whose player to move resigned."""
     resigned: set[int] = set()
@@ -298,7 +314,13 @@ def _play_to_end(
         is_cut = max_moves is not None and states[row].move_number() >= max_moves
         return not states[row].is_terminal() and not is_cut and row not in resigned
 
-    while any(map(is_live, range(len(states)))):
+    while live := list(filter(is_live, range(len(states)))):
+        moves = min(states[row].move_number() for row in live)
+        ends = [state.move_number() for state in states if state.is_terminal()]
+        note_games(len(states) - len(live), len(states), moves)
+        if patience.gives_up(len(live), moves, max(ends, default=0)):
+            break
+
         # Alternate between the players, so that after the first round all games are in phase and
         # the batches are full.
         for player, swap in ((first, 0), (second, 1)):
@@ -336,12 +358,12 @@ def _resignation(state: GameState, setup: Setup) -> GameRecord:
 
 def _record(state: GameState, setup: Setup, judges: Sequence[ExternalPlayer]) -> GameRecord:
     actions = tuple(state.history())
-    if not state.is_terminal():
+    if not state.is_terminal() and not is_gym_position(state):
         return GameRecord(setup=setup, actions=actions, score=0.0, cut=True)
     returns = returns_of(state)
     score = returns[setup.first_seat] - returns[1 - setup.first_seat]
     if is_gym_position(state):
-        is_cut = state.node.is_truncated
+        is_cut = state.node.is_truncated or not state.is_terminal()
         identity = state.fingerprint()
         return GameRecord(
             setup=setup, actions=actions, score=score, cut=is_cut, fingerprint=identity

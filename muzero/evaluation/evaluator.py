@@ -24,6 +24,7 @@ from muzero.evaluation.exact import exhaustive as play_exhaustively
 from muzero.evaluation.exact import require_solution
 from muzero.evaluation.gnubg import GnubgPlayer
 from muzero.evaluation.gtp.player import GtpPlayer
+from muzero.evaluation.patience import UNLIMITED, Patience
 from muzero.evaluation.pgn import write_pgn
 from muzero.evaluation.players import (
     AlphaBetaPlayer,
@@ -32,6 +33,7 @@ from muzero.evaluation.players import (
     RandomPlayer,
     RolloutPlayer,
 )
+from muzero.evaluation.progress import note_stage
 from muzero.evaluation.uci import UciPlayer
 from muzero.host.engine_command import GTP, PYTHON, UCI, is_gnubg
 from muzero.storage.runs import run_folder
@@ -115,6 +117,7 @@ def evaluate_opponents(
     exhaustive: bool = False,
     max_moves: int | None = None,
     folder: Path | None = None,
+    patience: Patience = UNLIMITED,
 ) -> list[dict[str, Any]]:
     """Play a match against each opponent and return one report per match, as JSON types.
 
@@ -129,13 +132,15 @@ def evaluate_opponents(
         max_opening_moves: Maximum number of random opening moves for each pair of games.
         seed: Seed for the openings, chance events and the players' random choices.
         exhaustive: Whether to add the results of `evaluate_exhaustively` to each report.
-        max_moves: Games that reach this many actions are truncated and count as draws.
+        max_moves: Games that reach this many actions are truncated.
         folder: Directory in which to save each match as `games_<opponent>.jsonl`, and in chess
             also as PGN.
+        patience: Truncates games that show no sign of ending.
     """
     exhaustive_report = evaluate_exhaustively(player, game) if exhaustive else {}
     reports = []
     for (name, opponent), file in zip(rivals.items(), _game_files(list(rivals)), strict=True):
+        note_stage(f"against {short_name(name)}")
         solution = opponent.solution if isinstance(opponent, PerfectPlayer) else None
         setups = draw_setups(
             game,
@@ -144,12 +149,14 @@ def evaluate_opponents(
             seed=seed,
             only_sound_openings=solution,
         )
-        result = MatchResult(play_games(player, opponent, game, setups, max_moves=max_moves))
+        result = MatchResult(
+            play_games(player, opponent, game, setups, max_moves=max_moves, patience=patience)
+        )
         if folder is not None and can_replay(game):
             write_records(folder / file, result.records)
             if is_chess(game):
                 write_pgn(folder / file, result.records, game, names=("muzero", name))
-        report = {"opponent": name, **result.summary()}
+        report = {"opponent": name, **result.summary(), **patience.take()}
         if is_gym_game(game):
             report["at_step_limit"] = sum(
                 record.cut and len(record.actions) > game.max_moves for record in result.distinct()
@@ -176,6 +183,7 @@ def evaluate_exhaustively(player: Player, game: Game) -> dict[str, Any]:
     Raises:
         ValueError: If the game is too large to solve.
     """
+    note_stage("grading every position")
     report = play_exhaustively(player, require_solution(game, "evaluation.exhaustive"))
     return {
         "optimal_move_rate": report.optimal_move_rate,

@@ -54,8 +54,8 @@ class Standing:
     elo: float
     interval: tuple[float, float]
     """95% confidence interval of `elo`, relative to the anchor."""
-    scores: tuple[float, ...]
-    """Scores of its distinct games: positive for a win, negative for a loss."""
+    scores: tuple[float | None, ...]
+    """Scores of its distinct games: positive for a win, negative for a loss, None if undecided."""
 
     def to_json(self) -> dict[str, Any]:
         """Convert to JSON types, with 95% Wilson intervals for the win, draw and loss rates."""
@@ -87,16 +87,19 @@ class Ladder:
         if anchor not in self.names:
             raise ValueError(f"anchor={anchor!r} is none of the players {', '.join(self.names)}")
         self._points = np.zeros((len(self.names), len(self.names)))
-        self._scores: list[list[float]] = [[] for _ in self.names]
+        self._scores: list[list[float | None]] = [[] for _ in self.names]
 
     def add(self, first: int, second: int, records: Sequence[GameRecord]) -> None:
-        """Add a match in which `first` was the first player. Remove duplicate games beforehand."""
+        """Add a match in which `first` was the first player. Remove duplicate games beforehand.
+
+        An undecided game gives each player half a point.
+        """
         for record in records:
             share = 0.5 + 0.5 * float(np.sign(record.score))
             self._points[first, second] += share
             self._points[second, first] += 1.0 - share
-            self._scores[first].append(record.score)
-            self._scores[second].append(-record.score)
+            self._scores[first].append(record.result)
+            self._scores[second].append(None if record.result is None else -record.result)
 
     def standings(self) -> list[Standing]:
         """Return the standings in entrant order.
@@ -116,6 +119,9 @@ def as_table(standings: Sequence[Standing]) -> str:
     """Format the standings as a text table, strongest first."""
     width = max(len(standing.entrant.name) for standing in standings)
     lines = [f"{'player':<{width}}   elo  95 % interval  games   won  drawn  lost"]
+    has_undecided = any(None in standing.scores for standing in standings)
+    if has_undecided:
+        lines[0] += "  undecided"
     for standing in sorted(standings, key=lambda s: -s.elo):
         counts = tally(standing.scores)
         low, high = standing.interval
@@ -123,13 +129,16 @@ def as_table(standings: Sequence[Standing]) -> str:
             f"{standing.entrant.name:<{width}} {standing.elo:+5.0f}  "
             f"[{low:+5.0f}, {high:+5.0f}] {counts['games']:6d} "
             f"{counts['wins']:5d} {counts['draws']:6d} {counts['losses']:5d}"
+            + (f" {counts['undecided']:10d}" if has_undecided else "")
         )
+    if has_undecided:
+        lines.append("Undecided games were truncated, and give each player half a point.")
     return "\n".join(lines)
 
 
 def write_csv(path: Path, standings: Sequence[Standing]) -> None:
     """Write one CSV row per entrant. `learner_step` is empty for fixed opponents."""
-    counts = ("games", "wins", "draws", "losses")
+    counts = ("games", "wins", "draws", "losses", "undecided")
     with path.open("w", encoding="utf-8", newline="") as file:
         writer = csv.writer(file)
         writer.writerow(("player", "learner_step", "elo", "elo_low", "elo_high", *counts))

@@ -38,13 +38,26 @@ def wilson_interval(successes: int, trials: int) -> tuple[float, float]:
     return low, high
 
 
-def tally(scores: Sequence[float]) -> dict[str, Any]:
-    """Count wins (positive scores), draws and losses, with rates and 95% Wilson intervals."""
-    games, wins = len(scores), sum(score > 0 for score in scores)
-    losses = sum(score < 0 for score in scores)
-    counts = {"wins": wins, "draws": games - wins - losses, "losses": losses}
+def tally(scores: Sequence[float | None]) -> dict[str, Any]:
+    """Count wins (positive scores), draws and losses, with rates and 95% Wilson intervals.
+
+    A score of None is an undecided game: one that was truncated while neither player was ahead.
+    """
+    decided = [score for score in scores if score is not None]
+    games = len(scores)
+    counts = {
+        "wins": sum(score > 0 for score in decided),
+        "draws": sum(score == 0 for score in decided),
+        "losses": sum(score < 0 for score in decided),
+        "undecided": games - len(decided),
+    }
     report: dict[str, Any] = {"games": games, **counts}
-    for name, count in zip(("win", "draw", "loss"), counts.values(), strict=True):
+    for name, count in zip(("win", "draw", "loss", "undecided"), counts.values(), strict=True):
         report[f"{name}_rate"] = count / games if games else None
         report[f"{name}_rate_interval"] = list(wilson_interval(count, games))
     return report
+
+
+def result_of(score: float, is_truncated: bool) -> float | None:
+    """Return a game's entry for `tally`."""
+    return None if is_truncated and score == 0 else score

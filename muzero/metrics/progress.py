@@ -323,6 +323,8 @@ def _evaluation(values: Values) -> list[str | None]:
             for kind in ("win", "draw", "loss")
         )
         text = " ".join(f"{kind} {rate:.0%}" for kind, rate in rates if rate is not None)
+        if undecided := values.get(f"{prefix}{opponent}/undecided_rate"):
+            text += f" truncated {undecided:.0%}"
         against.append(f"{opponent}: {text}")
     return [
         *against,

@@ -52,7 +52,8 @@ def _evaluations(table: MetricsTable, x: str) -> Iterator[Curve]:
         if found := _RESULT.fullmatch(metric):
             won = line_of(table, metric, x, found[1])
             drawn = _aligned(table, values, f"evaluation/{found[1]}/draw_rate")
-            yield Curve(POINTS, replace(won, y=won.y + 0.5 * drawn))
+            undecided = _aligned(table, values, f"evaluation/{found[1]}/undecided_rate")
+            yield Curve(POINTS, replace(won, y=won.y + 0.5 * (drawn + undecided)))
         if found := _RETURN.fullmatch(metric):
             mean = line_of(table, metric, x, found[1])
             margin = 1.96 * _aligned(table, values, f"evaluation/{found[1]}/standard_error")

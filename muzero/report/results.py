@@ -1,6 +1,7 @@
 """Evaluation results as tables, shared by the run report and the agent card."""
 
 import re
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from muzero.metrics.file import Row
@@ -33,8 +34,11 @@ def result_tables(row: Row) -> list[Table]:
     tables = []
     opponents = [found[1] for name in row if (found := _OPPONENT.fullmatch(name))]
     if opponents:
-        header = ["against", *_KINDS.values(), "distinct games"]
-        tables.append(Table(header, [_against(opponent, row) for opponent in opponents]))
+        kinds = dict(_KINDS)
+        if any(row.get(f"evaluation/{opponent}/undecided_rate") for opponent in opponents):
+            kinds["undecided"] = "truncated without a result"
+        header = ["against", *kinds.values(), "distinct games"]
+        tables.append(Table(header, [_against(opponent, kinds, row) for opponent in opponents]))
     scores = {
         title: f"{row[name] or 0.0:.4g}"
         for statistic, title in _SCORES.items()
@@ -56,14 +60,14 @@ def result_tables(row: Row) -> list[Table]:
     return tables
 
 
-def _against(opponent: str, row: Row) -> list[str]:
+def _against(opponent: str, kinds: Iterable[str], row: Row) -> list[str]:
     """Return the table row for one opponent."""
     # Deferred because it imports torch, which reports without games do not need.
     from muzero.evaluation.statistics import wilson_interval
 
     games = round(row.get(f"evaluation/{opponent}/distinct_games") or 0)
     cells = []
-    for kind in _KINDS:
+    for kind in kinds:
         rate = row.get(f"evaluation/{opponent}/{kind}_rate") or 0.0
         low, high = wilson_interval(round(rate * games), games)
         cells.append(f"{rate:.1%} [{low:.1%}, {high:.1%}]")

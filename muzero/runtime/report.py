@@ -12,6 +12,7 @@ from muzero.replay.batch import Batch
 from muzero.runtime.local_components import LocalComponents
 from muzero.selfplay import Totals
 from muzero.selfplay.no_reward import NoRewardCheck
+from muzero.selfplay.stalled import StalledGamesCheck
 
 _WAITS = ("selfplay", "reanalyze", "replay", "sampling")
 
@@ -48,6 +49,7 @@ class Reporter:
         self._process = psutil.Process()
         self._counted: dict[str, int] = {}
         self._no_reward = NoRewardCheck(run.config.env)
+        self._stalled = StalledGamesCheck(run.config.env)
         self.newest: Row = {}
         """The latest log record."""
 
@@ -88,11 +90,13 @@ class Reporter:
         self.newest = metrics.write(step, totals.env_steps)
         if step > 0:
             self._no_reward.update(totals)
+            self._stalled.update(totals)
 
     def resume(self, totals: Totals) -> None:
         """Excludes the work done before a resume from the rates."""
         self._counted = self._totals(totals)
         self._no_reward.resume(totals)
+        self._stalled.resume(totals)
 
     def _totals(self, totals: Totals) -> dict[str, int]:
         """Returns the counters that are logged as rates, by metric name."""

@@ -23,6 +23,8 @@ class Totals:
     """Times that an actor found that waiting can pay, contrary to `search.idle_reward`."""
     contradictions: int = 0
     """Repeated moves that had another outcome, in a run that assumes no chance."""
+    stalled_steps: int = 0
+    """Steps of a batch of games, at which half of them had lasted far too long."""
 
 
 class Tally:
@@ -55,6 +57,10 @@ class Tally:
         sums["wins"] += int((scores > 0).sum())
         sums["draws"] += int((scores == 0).sum())
 
+    def note_truncations(self, scores: npt.NDArray[np.float64]) -> None:
+        """Record which of the finished games were truncated, given player 0's scores in them."""
+        self._sums["undecided"] += int((scores == 0).sum())
+
     def report(self, num_players: int) -> dict[str, float]:
         """Return the `selfplay/*` means since the last report, and reset the sums."""
         sums, self._sums = self._sums, defaultdict(float)
@@ -74,7 +80,8 @@ class Tally:
                 report["selfplay/score"] = sums["score"] / games
             else:
                 report["selfplay/first_player_win_rate"] = sums["wins"] / games
-                report["selfplay/draw_rate"] = sums["draws"] / games
+                report["selfplay/draw_rate"] = (sums["draws"] - sums["undecided"]) / games
+                report["selfplay/undecided_rate"] = sums["undecided"] / games
         return report
 
     def state(self) -> dict[str, float]:

@@ -181,7 +181,7 @@ def against_reference(runs: RunDirs, games: int) -> Iterator[str]:
         if agent != "reference" and (reference := runs.get(("reference", seed))):
             report = _evaluate(run_dir, games, reference)
             points = _points(report)
-            variance = report["win_rate"] + report["draw_rate"] / 4 - points**2
+            variance = report["win_rate"] + _halves(report) / 4 - points**2
             margin = 1.96 * (variance / report["games"]) ** 0.5
             yield f"{agent}_{seed}: {points:.0%} ± {margin:.0%} of {report['games']} distinct games"
 
@@ -214,4 +214,9 @@ def _evaluate(run_dir: Path, games: int, opponent: Path | None = None) -> Result
 
 
 def _points(report: Result) -> float:
-    return float(report["win_rate"] + report["draw_rate"] / 2)
+    return float(report["win_rate"] + _halves(report) / 2)
+
+
+def _halves(report: Result) -> float:
+    """Returns the fraction of games that count as half a point."""
+    return float(report["draw_rate"] + report["undecided_rate"])

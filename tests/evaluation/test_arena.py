@@ -110,7 +110,8 @@ def test_duplicate_games_count_once_per_seat():
     assert result.distinct() == [won, lost, cut]
     report = result.summary()
     assert (report["games_played"], report["games"], report["duplicate_games"]) == (42, 3, 39)
-    assert (report["wins"], report["losses"], report["draws"]) == (1, 1, 1)
+    assert (report["wins"], report["losses"], report["draws"]) == (1, 1, 0)
+    assert report["undecided"] == 1
     assert report["win_rate"] == pytest.approx(1 / 3)
     assert report["win_rate_interval"] == list(wilson_interval(1, 3))
     assert (report["as_first"]["wins"], report["as_first"]["games"]) == (1, 1)
@@ -161,12 +162,12 @@ def test_chance_events_depend_only_on_game_seed():
     assert play_games(RandomPlayer(), RandomPlayer(), game, setups) == together
 
 
-def test_games_truncated_at_move_limit_count_as_draws(game):
+def test_games_truncated_at_move_limit_are_undecided(game):
     result = play_match(
         LowestPlayer(), RandomPlayer(), game, games=8, max_opening_moves=0, seed=0, max_moves=4
     )
     report = result.summary()
-    assert report["cut_games"] == report["draws"] == 8
+    assert (report["cut_games"], report["undecided"], report["draws"]) == (8, 8, 0)
     assert all(len(record.actions) == 4 for record in result.records)
 
 

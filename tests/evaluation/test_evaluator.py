@@ -76,12 +76,14 @@ def test_a_report_for_each_opponent_has_the_promised_fields_and_is_json(game, so
     assert [report["opponent"] for report in reports] == names
     assert json.loads(json.dumps(reports)) == reports
     results = [
-        f"{result}_rate{end}" for result in ("win", "draw", "loss") for end in ("", "_interval")
+        f"{result}_rate{end}"
+        for result in ("win", "draw", "loss", "undecided")
+        for end in ("", "_interval")
     ]
     matches = ["as_first", "as_second", "games_played", "duplicate_games", "cut_games"]
     everywhere = ["optimal_move_rate", "positions", "losing_lines", "losing_lines_as_first",
                   "losing_lines_as_second", "lines"]  # fmt: skip
-    fields = ["opponent", "games", "wins", "draws", "losses", *results, *matches]
+    fields = ["opponent", "games", "wins", "draws", "losses", "undecided", *results, *matches]
     assert list(reports[0]) == [*fields, *everywhere]
     assert list(reports[2]) == [*fields, "lost_openings", *everywhere]
     for name, report in zip(("random", "rollout-5", "perfect"), reports, strict=True):

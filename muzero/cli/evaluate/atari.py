@@ -20,6 +20,7 @@ from muzero.evaluation.aggregate import (
 from muzero.evaluation.atari_scores import human_normalised, published_agents
 from muzero.evaluation.ladder import can_draw
 from muzero.evaluation.profiles import write_profiles
+from muzero.evaluation.progress import print_progress, showing_progress
 from muzero.host.durable import replace_file
 from muzero.host.extras import install_extra
 from muzero.runtime.assembly.components import Builder
@@ -216,9 +217,9 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
         }
         score = next((old for old in known if asked.items() <= asdict(old).items()), None)
         if score is None:
-            (report,) = RunEvaluator(Builder.of(config)).evaluate(
-                weights, version, fresh_seed=_SEED
-            )
+            evaluator = RunEvaluator(Builder.of(config))
+            with showing_progress(f"evaluating {run}", print_progress):
+                (report,) = evaluator.evaluate(weights, version, fresh_seed=_SEED)
             if truncated := report["truncated"]:
                 print(f"{run}: {truncated} of {arguments.games} games ended at the time limit")
             score = RunScore(**asked, score=report["mean"])

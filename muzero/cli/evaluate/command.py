@@ -50,7 +50,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     from muzero.config.validate import check_for_playing
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.assembly.devices import configure_torch
-    from muzero.runtime.periodic_evaluation.evaluator import for_evaluation
+    from muzero.runtime.periodic_evaluation.evaluator import evaluation_simulations, for_evaluation
     from muzero.runtime.players import (
         acting_weights,
         load_config_for_inference,
@@ -75,6 +75,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     if arguments.exhaustive is not None:
         evaluation.exhaustive = arguments.exhaustive
     check_for_playing(config)
+    evaluation.interval = 0  # the whole run's work limits endless games, not that of one interval
     builder = for_evaluation(Builder.of(config))
     if arguments.positions is not None and (unfit := _unfit_for_positions(arguments)):
         raise ValueError(f"{', '.join(unfit)}: not supported with positions=...; omit them")
@@ -83,9 +84,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     if best and seeds is None:
         seeds = [_FRESH_SEED]
     weights, version = acting_weights(open_checkpoint(run_dir, arguments.step, best=best), builder)
-    simulations = evaluation.num_simulations
-    if simulations is None:
-        simulations = config.search.num_simulations
+    simulations = evaluation_simulations(config)
     most = "at most " if evaluation.stop_early else ""
     print(
         f"{builder.spec.name}, learner step {version}, {most}{simulations} simulations per move; "
@@ -207,6 +206,7 @@ def _evaluated(
     Raises:
         ValueError: There are fewer distinct games than the config requires.
     """
+    from muzero.evaluation.progress import print_progress, showing_progress
     from muzero.runtime.periodic_evaluation.evaluator import (
         RunEvaluator,
         as_metrics,
@@ -219,8 +219,9 @@ def _evaluated(
         place = folder
         if folder is not None and seed is not None:
             place = folder.with_name(f"{folder.name}_seed_{seed}")
-        reports = evaluator.evaluate(weights, version, place, fresh_seed=seed)
         of_seed = f"seed {seed}" if seeds is not None and len(seeds) > 1 else ""
+        with showing_progress(" ".join(filter(None, ("evaluating", who, of_seed))), print_progress):
+            reports = evaluator.evaluate(weights, version, place, fresh_seed=seed)
         for report in reports:
             print(": ".join(filter(None, (who, of_seed, describe(report)))))
             if note := cut_short(report):
@@ -271,13 +272,17 @@ def describe(report: dict[str, Any]) -> str:
             ("wins", "won", "win"),
             ("draws", "drawn", "draw"),
             ("losses", "lost", "loss"),
+            ("undecided", "truncated without a result", "undecided"),
         )
+        if counts != "undecided" or report[counts]
     )
     line = (
         f"against {report['opponent']}: {results} of {report['games']} distinct games "
         f"({report['duplicate_games']} duplicates left out); brackets show 95 % confidence "
         "intervals"
     )
+    if ahead := report["cut_games"] - report["undecided"]:
+        line += f"; {ahead} truncated games were decided by their scores so far"
     if report.get("resigned_games"):
         line += f"; the engine resigned {report['resigned_games']} games"
     if report.get("adjudicated_games"):

@@ -10,6 +10,7 @@ from muzero.config.environments import EnvConfig, OpenSpielConfig
 from muzero.envs.open_spiel.games.chess_moves import is_chess
 from muzero.envs.open_spiel.loading import load_game
 from muzero.evaluation.epd import BATCH_SIZE, grade, read_epd
+from muzero.evaluation.progress import print_progress, showing_progress
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import agent_player
 
@@ -38,7 +39,8 @@ def evaluate_at_epd(
         print(f"{name}: {len(problems)} positions, of which random moves solve {by_chance:.1f}")
         reports[name] = {"positions": len(problems), "solved_at_random": by_chance}
         for who, agent in agents.items():
-            result = grade(agent_player(builder, agent), problems, game)
+            with showing_progress(f"grading the {who}", print_progress):
+                result = grade(agent_player(builder, agent), problems, game)
             print(f"  {who}: {result['solved']} solved ({result['solved'] / len(problems):.1%})")
             reports[name][who] = result
     print(json.dumps({"files": reports, "simulations": simulations}))

@@ -37,12 +37,19 @@ from muzero.evaluation.ladder import (
 )
 from muzero.evaluation.pgn import write_pgn
 from muzero.evaluation.players import AgentPlayer
+from muzero.evaluation.progress import note_stage, print_progress, showing_progress
 from muzero.host.engine_command import PREFIXES, engine_label
 from muzero.host.extras import install_extra
 from muzero.metrics.progress import shared_console
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.assembly.seeds import Role, role_number
+from muzero.runtime.periodic_evaluation.endless import EndlessGames
+from muzero.runtime.periodic_evaluation.evaluator import (
+    evaluated_env,
+    evaluation_simulations,
+    step_limit,
+)
 from muzero.runtime.players import (
     acting_weights,
     agent_player,
@@ -79,7 +86,7 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
         transient=True,
         disable=not console.is_terminal,
     )
-    with bar:
+    with bar, showing_progress("playing the ladder", print_progress):
         task = bar.add_task("pairs", total=None, pair="")
         result = play_ladder(
             config,
@@ -157,7 +164,7 @@ def play_ladder(
         raise ValueError(
             f"a ladder needs a two-player game, but the run plays {builder.spec.name}, and {reason}"
         )
-    game = make_game(config.env)
+    game = make_game(evaluated_env(config))
     timeout = config.evaluation.engine_timeout_seconds
     fixed: dict[str, Player] = {
         name: make_opponent(name, game, load_player, engine_timeout=timeout) for name in players
@@ -175,8 +182,16 @@ def play_ladder(
         with suppress(OSError):  # the directory may be read-only
             old.unlink()  # from an earlier ladder, possibly with other players
     schedule = make_schedule(entrants)
+    patience = EndlessGames(builder, step_limit(builder)).patience(
+        max(checkpoints),
+        games=games,
+        simulations=evaluation_simulations(config),
+        interval=0,
+        num_matches=len(schedule),
+    )
     for number, (first, second) in enumerate(schedule):
         names = entrants[first].name, entrants[second].name
+        note_stage(f"pair {number + 1} of {len(schedule)}")
         if on_progress is not None:
             on_progress(number, len(schedule), " - ".join(names))
         sides = [
@@ -190,7 +205,9 @@ def play_ladder(
             seed=role_number(config, Role.EVALUATION, _LADDER_BRANCH, number),
         )
         limit = config.evaluation.max_episode_steps
-        result = MatchResult(play_games(sides[0], sides[1], game, setups, max_moves=limit))
+        result = MatchResult(
+            play_games(sides[0], sides[1], game, setups, max_moves=limit, patience=patience)
+        )
         slugs = [slug(engine_label(name) if name.startswith(PREFIXES) else name) for name in names]
         path = folder / f"games_{slugs[0]}_{slugs[1]}.jsonl"
         if can_replay(game):

@@ -26,6 +26,7 @@ from muzero.evaluation.positions import (
     read_positions,
     report,
 )
+from muzero.evaluation.progress import note_stage, print_progress, showing_progress
 from muzero.host.machine import usable_cores
 from muzero.metrics.progress import shared_console
 from muzero.runtime.assembly.components import Builder
@@ -85,8 +86,13 @@ def evaluate_at_positions(
         transient=True,
         disable=not console.is_terminal,
     )
-    with bar:
-        task = bar.add_task("positions", total=None)
+    task = bar.add_task("positions", total=None)
+
+    def note(done: int, total: int) -> None:
+        bar.update(task, completed=done, total=total)
+        note_stage(f"{done:,} of {total:,} positions")
+
+    with bar, showing_progress("grading", print_progress):
         reports = evaluate_positions(
             config,
             {name: tensor.cpu().numpy() for name, tensor in weights.items()},
@@ -94,7 +100,7 @@ def evaluate_at_positions(
             files,
             num_simulations=num_simulations,
             processes=processes,
-            on_progress=lambda done, total: bar.update(task, completed=done, total=total),
+            on_progress=note,
         )
     for name, result in reports.items():
         print(f"{name}: {result['positions']} positions")

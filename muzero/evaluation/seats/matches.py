@@ -12,6 +12,8 @@ import numpy.typing as npt
 
 from muzero.envs.base import BatchedEnv, BoolArray
 from muzero.envs.seats import SeatBatch, sample_actions
+from muzero.evaluation.patience import UNLIMITED, Patience
+from muzero.evaluation.progress import note_games
 
 Policy = Callable[[npt.NDArray[Any], BoolArray], npt.NDArray[Any]]
 """Maps frames and legal actions to the weights `[B, A]` of the actions. It never sees a state."""
@@ -28,11 +30,13 @@ def play_deals(
     num_deals: int,
     seed: int,
     ends: Counter[str] | None = None,
+    patience: Patience = UNLIMITED,
 ) -> npt.NDArray[np.float64]:
     """Returns the returns `[N, P]` with one policy per seat. Equal seeds give equal deals.
 
     Args:
         ends: Counts the games that were `truncated`, and those of them `at_step_limit`.
+        patience: Truncates games that neither end nor have any rewards.
     """
     assert isinstance(env, SeatBatch)
     ends = Counter() if ends is None else ends
@@ -41,7 +45,13 @@ def play_deals(
         step = env.reset(seed + first)
         returns = np.zeros((env.batch_size, len(policies)))
         is_running = np.arange(env.batch_size) < num_deals - first
-        while is_running.any():
+        moves = last_event = 0
+        while num_running := int(is_running.sum()):
+            note_games(min(first + env.batch_size, num_deals) - num_running, num_deals, moves)
+            if patience.gives_up(num_running, moves, last_event):
+                ends["truncated"] += num_running
+                break
+
             weights = step.legal.astype(np.float32)
             for seat, policy in enumerate(policies):
                 if (rows := is_running & (step.to_play == seat)).any():
@@ -51,7 +61,11 @@ def play_deals(
             returns[is_running] += step.seat_rewards[is_running]
             ends["truncated"] += int((is_running & step.truncated).sum())
             ends["at_step_limit"] += int((is_running & env.at_limit).sum())
-            is_running &= ~(step.terminated | step.truncated)
+            moves += 1
+            has_ended = step.terminated | step.truncated
+            if (is_running & (has_ended | step.seat_rewards.any(axis=1))).any():
+                last_event = moves
+            is_running &= ~has_ended
         rounds.append(returns)
     return np.concatenate(rounds)[:num_deals]
 
@@ -63,12 +77,14 @@ def rotate(
     num_deals: int,
     seed: int,
     ends: Counter[str] | None = None,
+    patience: Patience = UNLIMITED,
 ) -> npt.NDArray[np.float64]:
     """Returns the agent's returns `[N, P]` in each seat, while the opponent has all the others."""
     seats = range(env.spec.num_seats)
     tables = ([agent if other == seat else opponent for other in seats] for seat in seats)
     own = [
-        play_deals(env, table, num_deals, seed, ends)[:, seat] for seat, table in enumerate(tables)
+        play_deals(env, table, num_deals, seed, ends, patience)[:, seat]
+        for seat, table in enumerate(tables)
     ]
     return np.stack(own, axis=1)
 

@@ -22,6 +22,7 @@ class EvaluationByActor(Evaluation):
     def take(self, *, waits: bool = False) -> tuple[int, Evaluated] | None:
         """Returns a finished evaluation, if there is one, and starts the next."""
         assert not waits, "the supervisor must not block"
+        self.relay_progress()
         found = None
         if self._outcome is not None and self._working is not None:
             found = self._working.step, self._outcome

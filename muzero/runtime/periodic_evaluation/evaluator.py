@@ -22,10 +22,12 @@ from muzero.evaluation.agent import Agent
 from muzero.evaluation.arena import short_name
 from muzero.evaluation.episodes import evaluate_episodes, evaluate_versus_random
 from muzero.evaluation.evaluator import evaluate_opponents, make_opponent
+from muzero.evaluation.patience import Patience
 from muzero.evaluation.pictures import NUM_POSITIONS, PolicyPictures, can_draw
 from muzero.evaluation.strip import STRIP, keep_strip
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.seeds import Role, role_number, role_seed
+from muzero.runtime.periodic_evaluation.endless import EndlessGames
 from muzero.runtime.periodic_evaluation.seats import seat_objective
 from muzero.runtime.players import agent_player, load_player
 
@@ -35,13 +37,18 @@ STEP_LIMIT = 2_000
 """Moves (rounds, with seats) after which an evaluation episode without a limit is truncated."""
 MAX_ROWS = 256
 _PICTURE_BRANCH = 2**31 + 1  # of the evaluation seed; the ladder uses 2**31
-_RATES = {"wins": "win_rate", "draws": "draw_rate", "losses": "loss_rate"}
+_RATES = {
+    "wins": "win_rate",
+    "draws": "draw_rate",
+    "losses": "loss_rate",
+    "undecided": "undecided_rate",
+}
 _EXACT, _RETURNS = ("nash_conv", "exploitability"), ("mean_return", "standard_error")
 SHORT_PLANS = 4_096
 """About the simulations that the tree search spends on an episode."""
 _SCORES = {"mean": "score_mean", "std": "score_std", "min": "score_min", "iqm": "score_iqm"}
 _OPTIONAL = ("success_rate", "constant_score", "constant_score_error")
-Reports = Callable[[int, Path | None], list[dict[str, Any]]]
+Reports = Callable[[int, Path | None, Patience], list[dict[str, Any]]]
 """Evaluates an agent with a seed, and may write its games to a directory."""
 
 
@@ -68,6 +75,7 @@ class RunEvaluator:
         self._reports: Reports = builder.algorithm.make(
             "evaluator", builder, self._agent, limited_env(builder)
         )
+        self._endless = EndlessGames(builder, step_limit(builder))
 
     def evaluate(
         self,
@@ -92,7 +100,11 @@ class RunEvaluator:
         branch = () if fresh_seed is None else (fresh_seed,)
         seed = role_number(self._builder.config, Role.EVALUATION, *branch)
         self._agent.reseed(seed)
-        reports = self._reports(seed, folder)
+        config = self._builder.config
+        patience = self._endless.patience(
+            version, games=config.evaluation.games, simulations=evaluation_simulations(config)
+        )
+        reports = self._reports(seed, folder, patience)
         effort = self._agent.effort
         searches = effort.searches - before.searches
         simulations = effort.simulations - before.simulations
@@ -100,6 +112,12 @@ class RunEvaluator:
         own_limit = step_limit(self._builder)
         fallback = {} if own_limit is None else {"step_limit": own_limit}
         return [report | fallback | {"simulations_per_move": mean} for report in reports]
+
+
+def evaluation_simulations(config: Config) -> int:
+    """Returns the simulations per move of an evaluation."""
+    own = config.evaluation.num_simulations
+    return config.search.num_simulations if own is None else own
 
 
 def for_evaluation(builder: Builder) -> Builder:
@@ -141,7 +159,7 @@ def make_reports(builder: Builder, agent: Agent, env: EnvConfig) -> Reports:
         name: make_opponent(name, game, load_player, engine_timeout=config.engine_timeout_seconds)
         for name in config.opponents
     }
-    return lambda seed, folder: evaluate_opponents(
+    return lambda seed, folder, patience: evaluate_opponents(
         player,
         opponents,
         game,
@@ -151,6 +169,7 @@ def make_reports(builder: Builder, agent: Agent, env: EnvConfig) -> Reports:
         exhaustive=config.exhaustive,
         max_moves=config.max_episode_steps,
         folder=folder,
+        patience=patience,
     )
 
 
@@ -162,17 +181,24 @@ def _plays_matches(builder: Builder) -> bool:
 
 
 def _episodes(
-    builder: Builder, agent: Agent, config: EnvConfig, seed: int, folder: Path | None
+    builder: Builder,
+    agent: Agent,
+    config: EnvConfig,
+    seed: int,
+    folder: Path | None,
+    patience: Patience,
 ) -> list[dict[str, Any]]:
     games = builder.config.evaluation.games
     first: list[int] = []
     with closing(make_env(config, agent.batch_size, pausable=True)) as env:
         if builder.spec.num_players == 2:
-            report = evaluate_versus_random(env, agent, games=games, seed=seed)
+            report = evaluate_versus_random(env, agent, games=games, seed=seed, patience=patience)
         else:
             # All environments of a simulator are scored equally often.
             episodes = whole_batch(games, simulator_size(builder.config.env, builder.spec))
-            report = evaluate_episodes(env, agent, episodes=episodes, seed=seed, first=first)
+            report = evaluate_episodes(
+                env, agent, episodes=episodes, seed=seed, first=first, patience=patience
+            )
     if first and folder is not None:
         keep_strip(folder.parent / STRIP, config, env.spec, seed, first, agent.model.version, agent)
     return [report]
@@ -264,7 +290,7 @@ def as_metrics(reports: Sequence[dict[str, Any]]) -> dict[str, float]:
             continue
         for result, name in _RATES.items():
             if report["games"] > 0:  # otherwise only exhaustive play was requested
-                metrics[f"evaluation/{opponent}/{name}"] = report[result] / report["games"]
+                metrics[f"evaluation/{opponent}/{name}"] = report.get(result, 0) / report["games"]
         metrics[f"evaluation/{opponent}/distinct_games"] = report["games"]
         for name in ("optimal_move_rate", "losing_lines"):
             if name in report:
@@ -277,7 +303,10 @@ def _metric_name(opponent: object) -> str:
 
 
 def objective(metrics: Mapping[str, float]) -> float | None:
-    """Returns the mean score, or the mean win rate with draws as half; None if neither exists."""
+    """Returns the mean score, or the mean points per game; None if neither exists.
+
+    A draw and an undecided game each count as half a win.
+    """
     if (seated := seat_objective(metrics)) is not None:
         return seated
     if "evaluation/score_mean" in metrics:
@@ -285,14 +314,28 @@ def objective(metrics: Mapping[str, float]) -> float | None:
     results = {
         name: value * (1.0 if name.endswith("/win_rate") else 0.5)
         for name, value in metrics.items()
-        if name.startswith("evaluation/") and name.endswith(("/win_rate", "/draw_rate"))
+        if name.startswith("evaluation/")
+        and name.endswith(("/win_rate", "/draw_rate", "/undecided_rate"))
     }
     opponents = sum(name.endswith("/win_rate") for name in results)
     return sum(results.values()) / opponents if opponents else None
 
 
 def cut_short(report: Mapping[str, Any]) -> str | None:
-    """Returns a warning if episodes were truncated at the fallback limit, or None."""
+    """Returns a warning if episodes without a time limit were truncated, or None."""
+    if "stalled" in report:
+        scored = (
+            " They are scored as if they had stayed stuck until the limit."
+            if "episodes" in report
+            else ""
+        )
+        return (
+            f"{report['stalled']} evaluation games were truncated after "
+            f"{report['stalled_after']:,} moves, because they showed no sign of ending and the "
+            f"environment has no time limit.{scored} Set evaluation.max_episode_steps=... to play "
+            "every game that far, or env.max_episode_steps=... in a new run to limit training "
+            "episodes too"
+        )
     number = report.get("at_step_limit", 0)
     if "step_limit" not in report or number == 0:
         return None

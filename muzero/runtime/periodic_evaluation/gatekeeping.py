@@ -11,6 +11,8 @@ from muzero.envs.registry import make_game, why_no_matches
 from muzero.evaluation.arena import GameRecord, MatchResult, draw_setups, play_games
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.seeds import Role, role_number
+from muzero.runtime.periodic_evaluation.endless import EndlessGames
+from muzero.runtime.periodic_evaluation.evaluator import evaluated_env, step_limit
 from muzero.runtime.players import agent_player
 
 _MAX_ROWS = 256
@@ -140,19 +142,25 @@ class Verdict(NamedTuple):
     """The result of a match."""
 
     score: float
-    """The candidate's fraction of the points in the distinct games; a draw counts as half."""
+    """The candidate's fraction of the points in the distinct games. A draw and an undecided game
+    each count as half.
+    """
     is_accepted: bool
     """Whether the score reached `gatekeeping.threshold`."""
     num_games: int
     """Number of distinct games, at least 1."""
+    num_undecided: int = 0
+    """Those of them that were truncated while neither side was ahead."""
 
 
 def described(match: Match, verdict: Verdict) -> str:
     """Formats the result of a match for the log."""
     outcome = "accepted" if verdict.is_accepted else "rejected"
+    undecided = verdict.num_undecided
     return (
         f"weights {match.candidate.version} {outcome}: {verdict.score:.1%} of the points of "
         f"{verdict.num_games} games against weights {match.in_use.version}"
+        + (f", of which {undecided} were truncated without a result" if undecided else "")
     )
 
 
@@ -178,30 +186,45 @@ class Gatekeeper:
                 f"gatekeeping and evaluation.elo need matches, which {builder.spec.name} cannot "
                 f"play, because {reason}; set gatekeeping.interval=0 and evaluation.elo=false"
             )
-        self._game = make_game(config.env)
+        self._game = make_game(evaluated_env(config))
         simulations = self._config.num_simulations
         if simulations is None:
             simulations = config.search.num_simulations
+        self._simulations = simulations
+        self._endless = EndlessGames(builder, step_limit(builder))
         rows = min(self._config.games, _MAX_ROWS)
         self._agents = [builder.agent(rows, simulations) for _ in range(2)]
         self._players = [agent_player(builder, agent) for agent in self._agents]
 
-    def judge(self, match: Match) -> Verdict:
-        """Plays a match. The weights of both sides must be tensors."""
+    def judge(self, match: Match, branch: int | None = None) -> Verdict:
+        """Plays a match. The weights of both sides must be tensors.
+
+        Args:
+            branch: Seeds the openings; None uses the candidate's version.
+        """
         for agent, side in zip(self._agents, match, strict=True):
             agent.model.load(side.weights, side.version)
-        games = MatchResult(self._play(match.candidate.version)).distinct()
+        games = MatchResult(self._play(match.candidate.version, branch)).distinct()
         points = sum(1.0 if game.score > 0 else 0.5 if game.score == 0 else 0.0 for game in games)
         score = points / len(games)
-        return Verdict(score, score >= self._config.threshold, len(games))
+        undecided = sum(game.result is None for game in games)
+        return Verdict(score, score >= self._config.threshold, len(games), undecided)
 
-    def _play(self, branch: int) -> list[GameRecord]:
+    def _play(self, version: int, branch: int | None = None) -> list[GameRecord]:
         setups = draw_setups(
             self._game,
             games=self._config.games,
             max_opening_moves=self._config.max_opening_moves,
-            seed=role_number(self._run, Role.GATEKEEPING, branch),
+            seed=role_number(self._run, Role.GATEKEEPING, version if branch is None else branch),
         )
         challenger, holder = self._players
         limit = self._run.evaluation.max_episode_steps
-        return play_games(challenger, holder, self._game, setups, max_moves=limit)
+        patience = self._endless.patience(
+            version,
+            games=self._config.games,
+            simulations=self._simulations,
+            interval=self._config.interval or None,
+        )
+        return play_games(
+            challenger, holder, self._game, setups, max_moves=limit, patience=patience
+        )

@@ -17,7 +17,7 @@ from muzero.runtime.periodic_evaluation.evaluator import (
     objective,
     too_few_distinct,
 )
-from muzero.runtime.periodic_evaluation.rating import ELO, ELO_ERROR, Rated, RatedWeights
+from muzero.runtime.periodic_evaluation.rating import ELO, ELO_ERROR, Rated, RatedWeights, Rating
 from muzero.runtime.periodic_evaluation.worker import (
     BackgroundEvaluation,
     BlockingEvaluation,
@@ -99,6 +99,7 @@ class Evaluations:
         self._log(f"evaluating learner step {step}", logging.INFO)
         folder = self._run_dir / "evaluation" / f"step_{step:08d}"
         task = Task(step, weights, folder, self._metrics.shows_images, self.revision)
+        task = task._replace(progress_file=folder.with_name("progress.txt"))
         if self._config.elo:
             task = task._replace(opponents=self._rated.opponents)
             self._pending = {each: self._pending[each] for each in self.due} | {step: weights}
@@ -192,6 +193,7 @@ class Evaluations:
         for problem in (
             *(cut_short(report) for report in evaluated.reports),
             too_few_distinct(evaluated.reports, self._config),
+            _undecided_rating(evaluated.rating),
             evaluated.warning,
             *evaluated.conversion_warnings,
         ):
@@ -218,3 +220,12 @@ class Evaluations:
                 self._checkpoints.mark_best(step)
         except CheckpointError as error:
             self._log(str(error), logging.WARNING)
+
+
+def _undecided_rating(rating: Rating | None) -> str | None:
+    if rating is None or rating.num_undecided == 0:
+        return None
+    return (
+        f"{rating.num_undecided} games against earlier weights were truncated without a result, "
+        "so the Elo rating is less certain"
+    )

@@ -10,6 +10,7 @@ import numpy as np
 from muzero.checkpoint import Checkpoint, Part
 from muzero.config.schema import GatekeepingConfig
 from muzero.evaluation.elo import POINTS_PER_E
+from muzero.evaluation.progress import note_stage
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match, Verdict
 from muzero.weights import Arrays, to_tensors
@@ -36,12 +37,15 @@ class Rating(NamedTuple):
 
     elo: float
     error: float
+    num_undecided: int = 0
+    """Games of its matches that were truncated without a result."""
 
 
 def performance(results: Sequence[tuple[float, Verdict]]) -> Rating:
     """Returns the most likely rating after matches against opponents of these ratings.
 
-    Each match gets one extra draw, which keeps the rating of a perfect score finite.
+    Each match gets one extra draw, which keeps the rating of a perfect score finite. An
+    undecided game counts as half a point, but does not reduce the error.
     """
     opponents = np.array([elo for elo, _ in results])
     games = np.array([match.num_games + 1 for _, match in results])
@@ -50,8 +54,10 @@ def performance(results: Sequence[tuple[float, Verdict]]) -> Rating:
     candidates = np.arange(opponents.min() - math.ceil(reach), opponents.max() + reach)
     expected = 1.0 / (1.0 + np.exp((opponents - candidates[:, None]) / POINTS_PER_E))
     best = np.abs(expected @ games - points).argmin()
-    information = (expected[best] * (1.0 - expected[best])) @ games
-    return Rating(float(candidates[best]), float(POINTS_PER_E / math.sqrt(information)))
+    undecided = [match.num_undecided for _, match in results]
+    information = (expected[best] * (1.0 - expected[best])) @ (games - undecided)
+    error = float(POINTS_PER_E / math.sqrt(information))
+    return Rating(float(candidates[best]), error, sum(undecided))
 
 
 def make_judge(builder: Builder) -> Gatekeeper:
@@ -69,7 +75,11 @@ def rate(builder: Builder, judge: Gatekeeper, new: Candidate, opponents: Sequenc
     """Plays the opponents, or without any, the initial weights."""
     sides = [(each.elo, Candidate(each.step, to_tensors(each.weights))) for each in opponents]
     sides = sides or [(0.0, Candidate(0, builder.network().state_dict()))]
-    return performance([(elo, judge.judge(Match(new, side))) for elo, side in sides])
+    results = []
+    for elo, side in sides:
+        note_stage(f"against the weights of step {side.version}")
+        results.append((elo, judge.judge(Match(new, side))))
+    return performance(results)
 
 
 class RatedWeights:

@@ -11,6 +11,7 @@ from statistics import fmean
 
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.schema import Config
+from muzero.evaluation.progress import showing_progress
 from muzero.host.engine_command import EngineError
 from muzero.report.verdict import Comparison
 from muzero.runtime.assembly.components import Builder
@@ -54,7 +55,8 @@ def run_off(
     builder = Builder.of(replace(config, evaluation=replace(config.evaluation, exhaustive=False)))
     compare = _play_each_other if config.evaluation.elo else _measure_both
     try:
-        (old, old_error), (new, new_error) = compare(builder, checkpoints, best, final)
+        with showing_progress(f"comparing the best checkpoint (step {best}) with the final one"):
+            (old, old_error), (new, new_error) = compare(builder, checkpoints, best, final)
         is_better = old - new > math.hypot(old_error, new_error)
         checkpoints.mark_best(best, outplays=final if is_better else None)
     except (CheckpointError, EngineError) as error:  # the run itself is complete
@@ -79,8 +81,8 @@ def _play_each_other(
     """Returns the points of both in new matches, and errors that add up to their difference's."""
     judge = make_judge(builder)
     old, new = (checkpoints.load(step).tensors("acting") for step in (best, final))
-    # A candidate's version seeds the openings.
-    matches = [judge.judge(Match(Candidate(seed, old), Candidate(final, new))) for seed in SEEDS]
+    match = Match(Candidate(best, old), Candidate(final, new))
+    matches = [judge.judge(match, seed) for seed in SEEDS]
     points = fmean(match.score for match in matches)
     error = math.sqrt(0.5 / sum(match.num_games for match in matches))
     return [(points, error), (1.0 - points, error)]

@@ -1,17 +1,22 @@
 """Evaluates the agent of a game with seats: exactly if the game is small, and in matches."""
 
 import json
-from collections import Counter, defaultdict
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Callable, Mapping
 from contextlib import closing
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+
+import numpy as np
+import numpy.typing as npt
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_env
+from muzero.evaluation.patience import Patience
+from muzero.evaluation.progress import note_stage
 from muzero.evaluation.seats.agent import SeatAgent
 from muzero.evaluation.seats.matches import Policy, play_deals, rotate, summarize, uniform
 from muzero.runtime.assembly.components import Builder
@@ -78,27 +83,28 @@ class SeatEvaluator:
 
         return InformationStates.of(self._game, self._builder.spec)
 
-    def __call__(self, seed: int, folder: Path | None) -> list[dict[str, Any]]:
+    def __call__(self, seed: int, folder: Path | None, patience: Patience) -> list[dict[str, Any]]:
         """Returns the exact report if there is one, and one report for each kind of match."""
         policy, num_deals = self._agent.distribution, self._builder.config.evaluation.games
         reports = [] if self._table is None else [self._table.report(policy)]
         if num_deals == 0:
             return reports
-        ends: dict[str, Counter[str]] = defaultdict(Counter)
+
+        def report(name: str, play: Callable[..., npt.NDArray[np.float64]]) -> dict[str, Any]:
+            note_stage(_title(name))
+            ends: Counter[str] = Counter()
+            returns = play(num_deals, seed, ends, patience)
+            return {"opponent": name} | summarize(returns) | ends | patience.take()
+
         with closing(make_env(self._env, min(num_deals, _MOST_GAMES))) as env:
-            results = {
-                name: rotate(env, policy, opponent, num_deals, seed, ends[name])
-                for name, opponent in self._opponents.items()
-                if env.spec.num_seats > 1
-            }
+            seats = env.spec.num_seats
+            if seats > 1:
+                for name, opponent in self._opponents.items():
+                    reports.append(report(name, partial(rotate, env, policy, opponent)))
             if not self._is_constant_sum:  # otherwise the mean over the seats is known
                 for name, everyone in ((SELF, policy), (BASELINE, uniform)):
-                    results[name] = play_deals(
-                        env, [everyone] * env.spec.num_seats, num_deals, seed, ends[name]
-                    )
-        return reports + [
-            {"opponent": name} | summarize(each) | ends[name] for name, each in results.items()
-        ]
+                    reports.append(report(name, partial(play_deals, env, [everyone] * seats)))
+        return reports
 
 
 def _game(config: Config) -> dict[str, Any]:
@@ -133,6 +139,11 @@ def seat_objective(metrics: Mapping[str, float]) -> float | None:
     return sum(returns) / len(returns) if returns else None
 
 
+def _title(opponent: str) -> str:
+    titles = {SELF: "the agent in every seat", BASELINE: "random play in every seat"}
+    return titles.get(opponent, f"against {opponent}, in each seat in turn")
+
+
 def describe_seats(report: Mapping[str, Any]) -> str:
     """Formats a report of `SeatEvaluator` as one line of text."""
     if "nash_conv" in report:
@@ -140,8 +151,7 @@ def describe_seats(report: Mapping[str, Any]) -> str:
         if "exploitability" in report:
             line = f"exploitability {report['exploitability']:.4f}, {line}"
         return f"{line} (exact, over {report['information_states']:,} information states)"
-    titles = {SELF: "the agent in every seat", BASELINE: "random play in every seat"}
-    title = titles.get(report["opponent"], f"against {report['opponent']}, in each seat in turn")
+    title = _title(report["opponent"])
     by_seat = ", ".join(f"{value:.4g}" for value in report["return_by_seat"])
     number = report.get("at_step_limit")
     truncated = f"; {number:,} games were truncated at the step limit" if number else ""

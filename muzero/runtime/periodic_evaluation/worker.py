@@ -3,7 +3,10 @@
 A fleet runs it in a Ray actor.
 """
 
-from collections.abc import Sequence
+import logging
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -13,6 +16,7 @@ from muzero.config.schema import Config
 from muzero.envs.task.conversion import deferred_warnings
 from muzero.evaluation.drawing import Image
 from muzero.evaluation.pictures import PolicyPictures
+from muzero.evaluation.progress import note_stage, showing_progress
 from muzero.host.engine_command import EngineError
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import Child, ChildDied
@@ -30,6 +34,9 @@ from muzero.runtime.revision import Revision
 from muzero.runtime.signals import interruptible
 from muzero.weights import Arrays, to_tensors
 
+logger = logging.getLogger(__name__)
+
+RELAY_SECONDS = 1.0
 NICENESS = 10
 """Niceness of a local run's evaluation process, so that it uses only spare CPU time."""
 
@@ -66,6 +73,8 @@ class Task(NamedTuple):
     """Set if the run has withdrawn a guess since it started."""
     opponents: Sequence[Rated] = ()
     """With `evaluation.elo`: the earlier weights to play."""
+    progress_file: Path | None = None
+    """Receives the newest progress line of a worker in another process. None logs the lines."""
 
 
 class EvaluationWorker:
@@ -82,6 +91,10 @@ class EvaluationWorker:
 
     def evaluate(self, task: Task) -> Evaluated:
         """Runs the evaluation, renders the policy image if requested, and checks for progress."""
+        with _progress_of(task):
+            return self._evaluate(task)
+
+    def _evaluate(self, task: Task) -> Evaluated:
         if task.revision is not None and task.revision != self._revision:
             self._revision = task.revision
             self._builder.config.search.revisit_cost = task.revision.revisit_cost
@@ -91,6 +104,7 @@ class EvaluationWorker:
         try:
             with deferred_warnings() as warnings:
                 reports = self._evaluator.evaluate(weights, task.step, task.folder)
+                note_stage("baselines")
                 reports = [report | self._constant_score for report in reports]
         except EngineError as error:  # another program's fault must not end a long run
             return Evaluated([], None, f"learner step {task.step} is not evaluated: {error}")
@@ -115,6 +129,31 @@ class EvaluationWorker:
         return make_pictures(self._builder)
 
 
+@contextmanager
+def _progress_of(task: Task) -> Iterator[None]:
+    title = f"evaluating learner step {task.step}"
+    file = task.progress_file
+
+    def show(line: str) -> None:
+        if file is None:
+            logger.info("%s", line)
+        else:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(line, encoding="utf-8", errors="replace")
+
+    try:
+        with showing_progress(title, show):
+            yield
+    finally:
+        _remove_progress(task)
+
+
+def _remove_progress(task: Task | None) -> None:
+    if task is not None and task.progress_file is not None:
+        with suppress(OSError):
+            task.progress_file.unlink()
+
+
 class Evaluation:
     """Evaluates one task at a time: call `begin`, then `take` until it returns the result.
 
@@ -124,6 +163,8 @@ class Evaluation:
     def __init__(self) -> None:
         self._working: Task | None = None
         self._waiting: Task | None = None
+        self._relayed = ""
+        self._next_relay = 0.0
 
     @property
     def due(self) -> list[int]:
@@ -160,6 +201,18 @@ class Evaluation:
         """
         raise NotImplementedError
 
+    def relay_progress(self) -> None:
+        """Logs the progress of a worker in another process, if it has written a new line."""
+        file = None if self._working is None else self._working.progress_file
+        if file is None or time.monotonic() < self._next_relay:
+            return
+        self._next_relay = time.monotonic() + RELAY_SECONDS
+        with suppress(OSError):  # the first line is written after a few seconds
+            line = file.read_text(encoding="utf-8", errors="replace")
+            if line and line != self._relayed:
+                self._relayed = line
+                logger.info("%s", line)
+
     def set_opponents(self, opponents: Sequence[Rated]) -> None:
         """Gives the queued task opponents that were rated while it waited."""
         if self._waiting is not None:
@@ -191,7 +244,7 @@ class BlockingEvaluation(Evaluation):
         if self._working is None:
             return None
         with interruptible():
-            evaluated = self._worker.evaluate(self._working)
+            evaluated = self._worker.evaluate(self._working._replace(progress_file=None))
         step, self._working = self._working.step, None
         return step, evaluated
 
@@ -216,8 +269,10 @@ class BackgroundEvaluation(Evaluation):
             return None
         if waits:
             with interruptible():
-                self.child.wait()
+                while not self.child.wait(RELAY_SECONDS):
+                    self.relay_progress()
         elif not self.child.has_answered():
+            self.relay_progress()
             return None
         step, self._working = self._working.step, None
         try:
@@ -230,6 +285,7 @@ class BackgroundEvaluation(Evaluation):
         """Stops the process immediately."""
         if self.child is not None:
             self.child.close(at_once=True)
+        _remove_progress(self._working)
 
     def _hand_over(self, task: Task) -> None:
         self._waiting = None

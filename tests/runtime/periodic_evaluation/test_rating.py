@@ -33,8 +33,8 @@ def test_rating_matches_the_joint_fit(wins):
 def test_rating_recovers_known_strengths_and_picks_the_best(tmp_path, monkeypatch):
     strength = {0: 0, 4: 200, 8: 300, 12: 500, 16: 450, 20: 250}
 
-    def judge(self, match):
-        ours = strength.get(match.candidate.version, 500)  # the run-off has other versions
+    def judge(self, match, branch=None):
+        ours = strength[match.candidate.version]
         return Verdict(1 / (1 + 10 ** ((strength[match.in_use.version] - ours) / 400)), True, 10**5)
 
     monkeypatch.setattr(Gatekeeper, "judge", judge)
