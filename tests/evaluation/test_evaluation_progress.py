@@ -41,7 +41,7 @@ def test_progress_is_shown_while_an_opponent_thinks():
 @pytest.mark.parametrize("is_remote", [False, True])
 def test_progress_of_a_worker_reaches_the_log_of_its_run(tmp_path, caplog, is_remote):
     file = tmp_path / "evaluation" / "progress.txt"
-    task = worker.Task(7, {}, None, False, progress_file=file if is_remote else None)
+    task = worker.Task(7, {}, file.with_name("step_7"), False)
     evaluation = worker.Evaluation()
     evaluation.begin(task)
 
@@ -49,7 +49,7 @@ def test_progress_of_a_worker_reaches_the_log_of_its_run(tmp_path, caplog, is_re
         evaluation.relay_progress()
         return "evaluating learner step 7: 3 of 40 games finished, move 50" in caplog.text
 
-    with caplog.at_level(logging.INFO), worker._progress_of(task):
+    with caplog.at_level(logging.INFO), worker._progress_of(task, is_remote):
         progress.note_games(3, 40, 50)
         until(is_logged)
     assert not file.exists()

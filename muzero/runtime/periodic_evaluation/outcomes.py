@@ -99,7 +99,6 @@ class Evaluations:
         self._log(f"evaluating learner step {step}", logging.INFO)
         folder = self._run_dir / "evaluation" / f"step_{step:08d}"
         task = Task(step, weights, folder, self._metrics.shows_images, self.revision)
-        task = task._replace(progress_file=folder.with_name("progress.txt"))
         if self._config.elo:
             task = task._replace(opponents=self._rated.opponents)
             self._pending = {each: self._pending[each] for each in self.due} | {step: weights}

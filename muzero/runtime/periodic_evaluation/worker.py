@@ -73,25 +73,32 @@ class Task(NamedTuple):
     """Set if the run has withdrawn a guess since it started."""
     opponents: Sequence[Rated] = ()
     """With `evaluation.elo`: the earlier weights to play."""
-    progress_file: Path | None = None
-    """Receives the newest progress line of a worker in another process. None logs the lines."""
+
+    @property
+    def progress_file(self) -> Path | None:
+        """Holds the newest progress line of a worker in another process."""
+        return None if self.folder is None else self.folder.with_name("progress.txt")
 
 
 class EvaluationWorker:
     """Evaluation worker: evaluates weights and renders their policies.
 
+    Args:
+        is_remote: Whether it runs in another process than the run's log.
+
     Raises:
         ValueError: An opponent is not supported for this game.
     """
 
-    def __init__(self, builder: Builder) -> None:
+    def __init__(self, builder: Builder, *, is_remote: bool = True) -> None:
+        self._is_remote = is_remote
         self._builder = builder = with_short_plans(for_evaluation(builder))
         self._evaluator, self._progress = RunEvaluator(builder), ProgressCheck(builder)
         self._revision: Revision | None = None
 
     def evaluate(self, task: Task) -> Evaluated:
         """Runs the evaluation, renders the policy image if requested, and checks for progress."""
-        with _progress_of(task):
+        with _progress_of(task, self._is_remote):
             return self._evaluate(task)
 
     def _evaluate(self, task: Task) -> Evaluated:
@@ -130,9 +137,9 @@ class EvaluationWorker:
 
 
 @contextmanager
-def _progress_of(task: Task) -> Iterator[None]:
+def _progress_of(task: Task, is_remote: bool) -> Iterator[None]:
     title = f"evaluating learner step {task.step}"
-    file = task.progress_file
+    file = task.progress_file if is_remote else None
 
     def show(line: str) -> None:
         if file is None:
@@ -236,7 +243,7 @@ class BlockingEvaluation(Evaluation):
 
     def __init__(self, builder: Builder) -> None:
         super().__init__()
-        self._worker = EvaluationWorker(builder)
+        self._worker = EvaluationWorker(builder, is_remote=False)
 
     def take(self, *, waits: bool = False) -> tuple[int, Evaluated] | None:
         """Runs the pending task, if there is one, and returns its learner step and result."""
@@ -244,7 +251,7 @@ class BlockingEvaluation(Evaluation):
         if self._working is None:
             return None
         with interruptible():
-            evaluated = self._worker.evaluate(self._working._replace(progress_file=None))
+            evaluated = self._worker.evaluate(self._working)
         step, self._working = self._working.step, None
         return step, evaluated
 
