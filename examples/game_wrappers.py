@@ -5,12 +5,38 @@ Copy this file next to your game, and register the game in a module of your own:
     gymnasium.register("Othello-v0", lambda: AlphaZeroGeneral(OthelloGame(6)))
     gymnasium.register("Gomoku-v0", lambda: MuZeroGeneral(gomoku.Game(), gomoku.MuZeroConfig()))
 
-`muzero-train env=gym env.id=my_module:Othello-v0` then trains on it.
+`muzero-train env=gym env.id=my_module:Othello-v0` then trains on it. Run
+`muzero-check-env` with the same settings first: it reports if `low` and `high` do not fit.
 """
+
+import random
 
 import gymnasium
 import numpy as np
 from gymnasium import spaces
+
+LARGEST_DRAW = 0.01
+"""alpha-zero-general gives both players a small result for a draw, because 0 means unfinished."""
+
+
+def seed_game(game, seed):
+    """Seeds the global generators and those of the game, since it knows no `self.np_random`."""
+    if seed is None:
+        return
+    seed %= 2**32
+    random.seed(seed)
+    np.random.seed(seed)
+    for owner in (game, getattr(game, "env", None)):
+        for value in getattr(owner, "__dict__", {}).values():
+            if isinstance(value, random.Random | np.random.RandomState):
+                value.seed(seed)
+            elif isinstance(value, np.random.Generator):
+                value.bit_generator.state = type(value.bit_generator)(seed).state
+
+
+def as_array(board):
+    """Converts a board, which may be an object with a method `astype`, as in Tafl."""
+    return board.astype(np.int16) if hasattr(board, "astype") else np.array(board, np.int16)
 
 
 class AlphaZeroGeneral(gymnasium.Env):
@@ -19,26 +45,38 @@ class AlphaZeroGeneral(gymnasium.Env):
     def __init__(self, game, low=-1, high=1):
         self.game = game
         self.action_space = spaces.Discrete(game.getActionSize())
-        shape = np.shape(game.getCanonicalForm(game.getInitBoard(), 1))
+        shape = as_array(game.getCanonicalForm(game.getInitBoard(), 1)).shape
         self.observation_space = spaces.Box(low, high, shape, np.int16)
 
     def reset(self, *, seed=None, options=None):
         super().reset(seed=seed)
+        seed_game(self.game, seed)
         self.set_state((self.game.getInitBoard(), 1))
         return self.observe()
 
     def step(self, action):
         mover = self.player
         self.set_state(self.game.getNextState(self.board, mover, int(action)))
-        # The result is that of the next player, and a small number for a draw.
-        result = self.game.getGameEnded(self.board, self.player)
+        result = self.result(self.player)
+        is_draw = 0 < abs(result) <= LARGEST_DRAW and result == self.result(-self.player)
+        reward = 0.0 if is_draw else result * mover * self.player
         observation, info = self.observe()
-        return observation, float(round(result) * mover * self.player), result != 0, False, info
+        return observation, reward, result != 0, False, info
+
+    def result(self, player):
+        """Returns the score of `player`, or 0 if the game goes on."""
+        game, board = self.game, self.board
+        result = game.getGameEnded(board, player)
+        # Gobang ignores `player`, and is right only on the canonical board. That cannot be the
+        # rule, because Tafl's canonical board is the same for both players.
+        if result != 0 and result == game.getGameEnded(board, -player):
+            result = game.getGameEnded(game.getCanonicalForm(board, player), 1)
+        return float(result)
 
     def observe(self):
         board = self.game.getCanonicalForm(self.board, self.player)
         mask = np.array(self.game.getValidMoves(board, 1), bool)
-        return np.array(board, np.int16), {"to_play": int(self.player != 1), "action_mask": mask}
+        return as_array(board), {"to_play": int(self.player != 1), "action_mask": mask}
 
     def get_state(self):
         return self.board, self.player
@@ -57,6 +95,7 @@ class MuZeroGeneral(gymnasium.Env):
 
     def reset(self, *, seed=None, options=None):
         super().reset(seed=seed)
+        seed_game(self.game, seed)
         return self.observe(self.game.reset())
 
     def step(self, action):
