@@ -1,5 +1,6 @@
 """Replays recorded moves with OpenSpiel's rules, to produce the frames that self-play would."""
 
+import math
 from typing import Any
 
 import numpy as np
@@ -10,6 +11,7 @@ from muzero.data.episode import Episode, make_episode
 from muzero.envs.base import EnvSpec
 from muzero.envs.open_spiel.batched import OpenSpielFrames, load_game
 from muzero.envs.open_spiel.games.chess_moves import is_chess
+from muzero.envs.open_spiel.games.go_scoring import stones_of
 from muzero.envs.open_spiel.returns import returns_of
 from muzero.evaluation.gtp.notation import Notation
 
@@ -67,7 +69,7 @@ class Playthrough:
         if state.is_terminal():
             raise ValueError("the game is already over")
         if action not in state.legal_actions():
-            raise ValueError("the move is illegal")
+            raise ValueError(f"the move is illegal{self._why_illegal(action)}")
         if not state.is_chance_node():
             player = state.current_player()
             self._frames.append(self._game.frames.frame(state))
@@ -123,6 +125,23 @@ class Playthrough:
             self._num_ignored += 1
             if action != skip:
                 self.changes.add(Change.ENDED_EARLY)
+
+    def _why_illegal(self, action: int) -> str:
+        """Returns a clause that names the rule of Go, because records may follow other rules."""
+        if self._game.name != "go":
+            return ""
+        stones, size = stones_of(self.state), self._game.parameters["board_size"]
+        if not 0 <= action < size * size:
+            return ""
+        if any(action in points for points in stones):
+            return ", because the point is occupied"
+
+        # In a ko, the point is the only liberty of the single stone that was just played.
+        last = divmod(self.state.history()[-1], size)
+        near = {x for x in range(size * size) if math.dist(divmod(x, size), last) == 1}
+        if last[0] < size and near - stones[self.state.current_player()] == {action}:
+            return ", because it retakes a ko"
+        return ", because it is a suicide, which the run's rules forbid although some allow it"
 
     def _take_back(self, count: int) -> None:
         """Removes the last moves of a game without chance or intermediate rewards."""

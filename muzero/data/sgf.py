@@ -17,6 +17,7 @@ _GAMES = {"1": "go", "2": "othello", "11": "hex"}
 _DEFAULT_SIZES = {"go": "19", "othello": "8", "hex": "11"}
 _OTHELLO_START = [{28, 35}, {27, 36}]
 _COLOURS = ("B", "W")
+_ENDINGS = ("resign", "forfeit")
 _SETUP = ("AB", "AW", "AE")
 _PLAUSIBLE_KOMI_CHANGE = 15.0
 """A larger difference suggests an unknown unit, for which a tolerance would reverse results."""
@@ -62,7 +63,7 @@ class _Reader:
         if record.has_variations:
             played.changes.add(Change.VARIATIONS)
         for number, (colour, move) in enumerate(moves, 1):
-            if move in ("resign", "forfeit"):
+            if move in _ENDINGS:
                 if outcome not in (None, (-1, 1)[colour]):
                     played.changes.add(Change.RESULT_OVERRULED)
                 if number < len(moves):
@@ -163,6 +164,13 @@ class _Reader:
     def _position(self, stones: list[set[int]], moves: list[tuple[int, str]]) -> Any:
         """Returns the state with these stones in which the first move is played."""
         name, state = self._game.name, self._game.game.new_initial_state()
+        if name != "go" and not any(stones) and moves and _is_white_stone(*moves[0]):
+            source = " as in Little Golem's records," * (name == "hex")
+            raise RecordError(
+                Cause.OTHER_GAME,
+                f"White moves first,{source} but in the run's game Black does; convert the record "
+                "so that B is the first player",
+            )
         if name == "othello":
             if any(stones) and stones != _OTHELLO_START:
                 reason = "Othello must start with Black on d5 and e4, White on d4 and e5"
@@ -227,6 +235,10 @@ class _Reader:
         corners = [divmod(self._point(corner), width) for corner in text.split(":", 1)]
         rows, columns = (range(min(axis), max(axis) + 1) for axis in zip(*corners, strict=True))
         return [row * width + column for row, column in product(rows, columns)]
+
+
+def _is_white_stone(colour: int, move: str) -> bool:
+    return colour == 1 and move not in _ENDINGS
 
 
 def _text(nodes: list[Node], key: str) -> str | None:

@@ -269,3 +269,17 @@ def test_large_collection_is_streamed(tmp_path: Path) -> None:
     peak = tracemalloc.get_traced_memory()[1]
     tracemalloc.stop()
     assert count == 100 and peak < 1_000_000
+
+
+@pytest.mark.parametrize(
+    ("name", "moves", "cause"),
+    [
+        (GO, ";B[aa];W[aa]", "the point is occupied"),
+        (GO, ";B[aa];W[ab];B[ee];W[bb];B[de];W[ca];B[ba]", "it is a suicide"),
+        (GO, ";B[ba];W[ca];B[ab];W[bb];B[ee];W[aa];B[ba]", "it retakes a ko"),
+        ("hex(board_size=5,swap=true)", ";W[ad];B[swap]", "White moves first, as in Little Golem"),
+    ],
+)
+def test_rejection_names_the_rule_that_differs(name: str, moves: str, cause: str) -> None:
+    (record,) = parse(f"(;SZ[5]{moves})", name)
+    assert cause in record.reason
