@@ -75,12 +75,11 @@ def _check(settings: Sequence[str]) -> None:
 
 def _show_game(env: "EnvConfig") -> list[str]:
     """Prints a position of a two-player game as the trainer reads it, and returns its warnings."""
-    from muzero.envs.gym.check_game import game_warnings, random_games, reading
+    from muzero.envs.gym.check_game import game_warnings, reading
     from muzero.envs.gym.game import GymGame
     from muzero.envs.registry import make_game
 
     game = make_game(env)
     assert isinstance(game, GymGame)
-    ends = random_games(game)
-    print(reading(game, ends[0]))
-    return game_warnings(game, ends)
+    print(reading(game))
+    return game_warnings(game)

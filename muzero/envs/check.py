@@ -17,6 +17,7 @@ import numpy.typing as npt
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import IS_ALLOWED, BatchedEnv, EnvSpec, TimeStep
+from muzero.envs.check_rewards import check_rewards
 from muzero.envs.layout import frame_values
 from muzero.envs.registry import describe_env, make_env
 from muzero.envs.task.random_play import no_reward_warning, omitted_state, play_randomly
@@ -57,6 +58,8 @@ def check_env(
     try:
         length = num_steps or _episode_steps(env, seed) + _NUM_REPLAYED_STEPS
         _check_games(env, num_steps or max(length, _NUM_STEPS), seed, problems)
+        if env.spec.num_players == 2 and (problem := check_rewards(config).problem):
+            problems.append(problem)
         if num_steps is None:
             most = _MAX_FRAME_VALUES // (batch_size * math.prod(env.spec.frame_shape))
             length = max(min(length, most), 100)
@@ -169,7 +172,6 @@ def _check_games(env: BatchedEnv, num_steps: int, seed: int, problems: list[str]
         problems.append(f"{spec.name}: a reset reports a reward or an end")
     returns = np.zeros(env.batch_size)
     lengths = np.zeros(env.batch_size, np.int64)
-    by_mover: tuple[list[float], list[float]] = ([], [])
     largest = 0.0
     for _ in range(num_steps):
         held = {name: value.copy() for name, value in _arrays(now).items()}
@@ -184,8 +186,6 @@ def _check_games(env: BatchedEnv, num_steps: int, seed: int, problems: list[str]
         largest = max(largest, float(own.max()))
         returns += np.where(mover == 0, now.reward, -now.reward)
         lengths += 1
-        for player in (0, 1):
-            by_mover[player].extend(now.reward[(mover == player) & (now.reward != 0)].tolist())
         problems += _return_faults(spec, returns, now.terminated)
         if spec.max_episode_steps is not None and (lengths > spec.max_episode_steps).any():
             problems.append(
@@ -198,13 +198,6 @@ def _check_games(env: BatchedEnv, num_steps: int, seed: int, problems: list[str]
             f"{spec.name}: no observation held more than {largest:g}, though the space allows "
             f"{1 / spec.observation_scale:g}: after scaling they hardly differ for the network; "
             "give the space their actual bounds"
-        )
-    first, second = by_mover
-    if len(first) + len(second) >= 16 and first and second and min(first) > 0 > max(second):
-        problems.append(
-            f"{spec.name}: every reward was positive for a move of player 0 and negative for a "
-            "move of player 1; unless player 0 wins all games of random players, the reward is "
-            "not the mover's own, as it must be"
         )
 
 

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from muzero.config.environments import GymConfig, OpenSpielConfig
-from muzero.envs import check
+from muzero.envs import check, check_rewards
 from muzero.envs.check import check_env
 from muzero.envs.open_spiel.batched import OpenSpielEnv
 from tests.envs.scripted_envs import Scripted, made
@@ -45,9 +45,10 @@ class Faulty:
 
 
 def problems(monkeypatch, spoil, game="connect_four", **kwargs):
-    monkeypatch.setattr(
-        check, "make_env", lambda config, size: Faulty(config, size, spoil, **kwargs)
-    )
+    for module in (check, check_rewards):
+        monkeypatch.setattr(
+            module, "make_env", lambda config, size: Faulty(config, size, spoil, **kwargs)
+        )
     return check_env(OpenSpielConfig(game=game, name=game), num_steps=150)
 
 

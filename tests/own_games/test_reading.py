@@ -8,7 +8,7 @@ import torch
 
 from muzero.cli.check_env import main as check_env
 from muzero.config.compose import compose
-from muzero.envs.gym.check_game import game_warnings, random_games
+from muzero.envs.gym.check_game import game_warnings
 from muzero.envs.gym.game import GymPosition
 from muzero.envs.registry import describe_env, make_reader
 from muzero.envs.task.probe import Probe
@@ -184,7 +184,7 @@ def test_a_game_without_a_board_shows_its_own_text_and_names(capsys):
 )
 def test_usual_mistakes_are_reported(name, message):
     game = game_of(name)
-    (warning,) = game_warnings(game, random_games(game))
+    (warning,) = game_warnings(game)
     assert message in warning
 
 

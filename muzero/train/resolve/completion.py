@@ -9,6 +9,7 @@ from muzero.config.environments import GymConfig
 from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.envs.check import copy_problem
+from muzero.envs.check_rewards import check_rewards
 from muzero.envs.interface import (
     DERIVED,
     FALLBACKS,
@@ -73,6 +74,7 @@ class Completion:
             self._apply(Choice({}, "the task asks for no other value"))
         else:
             task = self._describe()
+            self._check_rewards()
             for rule in RULES:
                 self._apply(rule(self.config, task or TaskDescription()))
             self._normalize()
@@ -135,6 +137,18 @@ class Completion:
         if layout is None and kind is not None:
             self._save(DERIVED, layout_entry(self.config, task))
         return task
+
+    def _check_rewards(self) -> None:
+        """Runs the checker's tests of a two-player game, whose moves count as the probe's."""
+        env = self.config.env
+        if not isinstance(env, GymConfig) or env.num_players != 2 or self.config.data.offline:
+            return
+        steps = self._probe.steps(self.config)
+        problem, warnings = check_rewards(env, lambda: steps.take(1, 1) > 0)
+        if problem:
+            raise ValueError(problem)
+        for warning in warnings:
+            logger.warning("%s", warning)
 
     def _normalize(self) -> None:
         """Takes the statistics of `init_from`, of recorded data or of random play."""
