@@ -82,6 +82,7 @@ HARMLESS = {
         *("random", "np.random.get_state", "np.random.set_state", "np.random.seed")
     ],
     "muzero/envs/gym/copies.py": ["random", "np.random.RandomState"],
+    "muzero/envs/gym/generators.py": ["random", "np.random.RandomState"],
     "muzero/envs/gym/internals.py": ["random", "np.random.RandomState"],
     # Names and tokens, on which no result depends
     "muzero/metrics/writers.py": ["secrets"],

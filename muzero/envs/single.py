@@ -12,6 +12,7 @@ from gymnasium import spaces
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import BatchedEnv, EnvSpec, TimeStep
 from muzero.envs.gym.creation import make_gym
+from muzero.envs.gym.generators import mixing_seeds
 from muzero.envs.gym.wrappers import AnyEnv, with_masks
 from muzero.envs.registry import make_env, make_spec
 from muzero.envs.rendering import AtariStage, Scene, ScreenStage, Stage
@@ -57,7 +58,7 @@ def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
     assert isinstance(config, GymConfig), f"no single-environment adapter for {config.kind}"
     if render_mode is not None:
         config = replace(config, kwargs={**config.kwargs, "render_mode": render_mode})
-    env = with_masks(make_gym(config))
+    env = with_masks(mixing_seeds(make_gym(config)))
     if config.max_episode_steps is None:
         return env
     # Applied in addition to the environment's own limit and counted in agent steps, as in training.

@@ -20,6 +20,7 @@ from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray
 from muzero.envs.gym.actions import GymActions
 from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.generators import SeedMixer
 from muzero.envs.gym.masks import METHOD
 
 Info = dict[str, Any]
@@ -88,6 +89,7 @@ class Simulator:
                 'to all of them, or put the masks in info["action_mask"]'
             )
         self._as_native: Callable[[Any], Any] | None = None
+        self._mixer = SeedMixer(env)
 
     def members_with(self, name: str) -> BoolArray:
         """Returns `[N]` which single environments inside the simulator have this attribute."""
@@ -111,6 +113,7 @@ class Simulator:
 
     def reset(self, seed: int | None) -> tuple[Any, Info]:
         """Resets all environments, and returns their observations and info."""
+        self._mixer.mix(seed)
         observation, info = self.env.reset(seed=seed)
         self._as_native = _converter_like(observation)
         return to_numpy(observation), self._by_key(info)

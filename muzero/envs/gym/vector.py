@@ -55,7 +55,7 @@ class LoopRows:
 
     def __init__(self, config: GymConfig, batch_size: int, num_actions: int):
         """Raises ValueError if the environments cannot be created."""
-        self._rows = [make_row(config, row) for row in range(batch_size)]
+        self._rows = [make_row(config, row, mixes_seeds=True) for row in range(batch_size)]
         self._all_legal = np.ones((batch_size, num_actions), np.bool_)
         self.step_row: Callable[[Row, Any], StepResult] = Row.step
         """Plays an action in one environment; a spot check of copies can take its place."""
@@ -215,7 +215,7 @@ def _make_in_subprocess(parent: int, config: GymConfig, index: int) -> Row:
     if os.getpid() != parent:
         leave_signals_to_parent(grace_seconds=_GRACE_SECONDS)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
-    return make_row(config, index)
+    return make_row(config, index, mixes_seeds=True)
 
 
 def _write_info(positions: Positions, row: int, info: dict[str, Any]) -> None:

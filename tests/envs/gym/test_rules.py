@@ -109,10 +109,10 @@ def test_spot_checks_pass_and_leave_random_events_unchanged(name, source, monkey
     monkeypatch.setattr("muzero.envs.gym.compare_copies.SPOT_CHECK_INTERVAL", 1)
     settings, rewards = config(name, kwargs={"source": source}, reward_scale=0.5), []
     for is_checked in (False, True):
-        env, rules, _ = started(settings)
-        if is_checked:
-            env.spot_check(rules)
         with global_generators_restored():
+            env, rules, _ = started(settings)
+            if is_checked:
+                env.spot_check(rules)
             rewards.append([env.step(np.array([0])).reward[0] for _ in range(30)])
     assert rewards[0] == rewards[1]
 
