@@ -28,6 +28,28 @@ IS_ALLOWED = "is_allowed"
 
 MOST_ACTIONS = 2**20
 """Maximum policy size. At this size the last layer takes 1 GB and a stored position 4 MB."""
+MOST_FRAME_VALUES = {1: 2**21, 2: 2**18}
+"""Maximum size of a new run's frames, by the number of players. The probe of a two-player game
+keeps thousands of positions.
+"""
+MOST_VALUES_TIMES_ACTIONS = 2**29
+"""Maximum product of a frame's size and the number of actions in a new run."""
+
+
+def check_size(name: str, size: int, num_actions: int = 1, num_players: int = 1) -> None:
+    """Raises ValueError if a task whose frames have `size` values is too large to train on."""
+    if size > (most := MOST_FRAME_VALUES[num_players]):
+        raise ValueError(
+            f"{name}: a frame has {size:,} values, but the limit is {most:,}"
+            f"{' for two players' * (num_players == 2)}; use a smaller board or fewer planes, "
+            "or shrink an image with gymnasium.wrappers.ResizeObservation"
+        )
+    if size * num_actions > MOST_VALUES_TIMES_ACTIONS:
+        raise ValueError(
+            f"{name}: a frame has {size:,} values and there are {num_actions:,} actions, but the "
+            f"limit for their product is {MOST_VALUES_TIMES_ACTIONS:,}; use a smaller board, or "
+            "split an action into several moves"
+        )
 
 
 @with_released_fields

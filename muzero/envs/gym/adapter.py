@@ -13,14 +13,16 @@ from typing import Any
 import gymnasium
 import numpy as np
 import numpy.typing as npt
+from gymnasium.spaces import flatdim
 
 from muzero.config.environments import GymConfig
-from muzero.envs.base import IS_ALLOWED, BoolArray
+from muzero.envs.base import IS_ALLOWED, BoolArray, check_size
 from muzero.envs.gym.actions import MOST_JOINT, GymActions
 from muzero.envs.gym.creation import describe_error, make_gym
-from muzero.envs.gym.frames import MASK
-from muzero.envs.gym.info import INFO, InfoReader, success_of
-from muzero.envs.gym.masks import METHOD
+from muzero.envs.gym.frames import MASK, leaves_of
+from muzero.envs.gym.generators import SeedMixer
+from muzero.envs.gym.info import INFO, InfoReader, NotFinite, success_of
+from muzero.envs.gym.masks import METHOD, MISSING_MASK
 from muzero.envs.gym.minatar import is_minatar
 from muzero.envs.gym.parts import encode_action, make_frames
 from muzero.envs.gym.running_statistics import running_statistics
@@ -42,15 +44,24 @@ _OLD_GYM_ERRORS = (
     "unexpected keyword argument 'options'",
     "not enough values to unpack (expected 5, got 4)",
 )
+_PLAYER_NUMBERS = (
+    "must be 0 or 1. Give two players these numbers, and a single player 0. For three or more "
+    "players, write the game as a PettingZoo environment, which trains with seats"
+)
 _NUMBERS = (float, int, np.floating, np.integer)
+_LARGEST_REWARD = float(np.finfo(np.float32).max)
 _logger = logging.getLogger(__name__)
 
 
-def make_row(config: GymConfig, index: int = 0) -> "Row":
-    """Creates environment `index` of a batch. Raises ValueError if it fails or is unsupported."""
+def make_row(config: GymConfig, index: int = 0, *, mixes_seeds: bool = False) -> "Row":
+    """Creates environment `index` of a batch. Raises ValueError if it fails or is unsupported.
+
+    Args:
+        mixes_seeds: Whether `reset` applies a `SeedMixer`.
+    """
     env = make_gym(config)
     try:
-        return Row(env, config, index)
+        return Row(env, config, index, mixes_seeds=mixes_seeds)
     except ValueError:
         env.close()
         raise
@@ -63,11 +74,18 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
     `to_play` (0 or 1). The mask may also come from the observation or from an `action_masks`
     method. `step` adds the values of `env.info_keys`.
 
-    If the environment raises an error and `env.max_restarts` allows it, the episode is truncated
-    and the environment is created again.
+    If the environment raises an error or returns NaN or infinity, and `env.max_restarts` allows
+    it, the episode is truncated and the environment is created again.
     """
 
-    def __init__(self, env: gymnasium.Env[Any, Any], config: GymConfig, index: int):
+    def __init__(
+        self,
+        env: gymnasium.Env[Any, Any],
+        config: GymConfig,
+        index: int,
+        *,
+        mixes_seeds: bool = False,
+    ):
         """Raises ValueError if the spaces of `env` are not supported."""
         super().__init__(env)
         for name in ("action_space", "observation_space"):
@@ -77,6 +95,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
                     "gymnasium.spaces"
                 )
         self.name = config.id
+        self._mixer = SeedMixer(env) if mixes_seeds else None
         self.warnings: list[str] = []
         """The value of `EnvSpec.warnings`."""
         observation_space, action_space = self._trained_spaces(config)
@@ -90,6 +109,9 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         masks.layout, masks.prefers_joint = config.mask_layout, config.interface is None
         masks.warns = index == 0  # warn once per batch
         masks.is_reordered = key_order(action_space) != key_order(env.action_space)
+        if config.interface is None:  # the converters take many times the memory of a frame
+            sizes = [flatdim(part) for _, part in leaves_of(config.id, observation_space)]
+            check_size(config.id, sum(sizes))
         self.frames = make_frames(
             observation_space, action_space, config, channels_last=is_minatar(env)
         )
@@ -109,7 +131,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self._previous_action: Observation | None = None
         self._has_masks = False
         self._has_only_frames = False  # steps then skip the search for masks and players
-        self._has_warned = index > 0  # warn once per batch
+        # Otherwise only batches use this row, and they check all of their rows in one call.
+        self._checks_values = config.max_restarts > 0 or self._two_players
         self._now: tuple[Observation, Info]
         self.unconverted: tuple[Any, Info]
         """The latest observation and `info` of a two-player game, as it returned them."""
@@ -225,27 +248,41 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
             ValueError: The environment returns invalid data, or the replayed episode ends early.
         """
         self._seed, self._num_steps, self._previous_action = seed, 0, None
-        while True:
-            try:
-                answer = self.env.reset(seed=seed)
-                break
-            except Exception as error:
-                self._restart(error, "reset")
-        if not (isinstance(answer, tuple) and len(answer) == 2 and isinstance(answer[1], dict)):
-            raise ValueError(f"{self.name} {_OLD_GYM}")
-        self._now = self._read(*answer, ended=False, terminated=False)
-        self._has_only_frames = not (
-            self._has_masks
-            or self._masks is not None
-            or self._two_players
-            or self._config.info_keys
-            or isinstance(answer[0], dict)
-        )
+        is_retry = False
+        while not self._try_reset(self._seed):
+            if is_retry and self._seed is not None:  # the seed itself may cause the fault
+                self._seed += 1
+            is_retry = True
         for action in options.get("replay", {}).get(self._index, ()) if options else ():
             _, _, terminated, truncated, _ = self.step(action)
             if terminated or truncated:
                 raise ValueError(not_deterministic(self.name, "a replayed episode ended early"))
         return self._now
+
+    def _try_reset(self, seed: int | None) -> bool:
+        """Returns False if the environment failed, and was created again."""
+        if self._mixer is not None:
+            self._mixer.mix(seed)
+        try:
+            answer = self.env.reset(seed=seed)
+        except Exception as error:
+            self._restart(error, "reset")
+            return False
+        if not (isinstance(answer, tuple) and len(answer) == 2 and isinstance(answer[1], dict)):
+            raise ValueError(f"{self.name} {_OLD_GYM}")
+        try:
+            self._now = self._read(*answer, ended=False, terminated=False)
+        except NotFinite as error:
+            self._restart(error, "reset")
+            return False
+        self._has_only_frames = not (
+            self._has_masks
+            or self._masks is not None
+            or self._checks_values
+            or self._config.info_keys
+            or isinstance(answer[0], dict)
+        )
+        return True
 
     def step(self, action: Any) -> tuple[Observation, float, bool, bool, Info]:
         """Plays one of the trainer's actions. Raises ValueError if the result is invalid."""
@@ -258,11 +295,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         try:
             answer = self.env.step(action)
         except Exception as error:
-            self._restart(error, f"step({action})")
-            frame, info = self._now
-            if self.info_reader is not None:
-                info = {**info, INFO: self.info_reader.unknown()}
-            return frame, 0.0, False, True, info
+            return self._abandon(error, action)
         if not (isinstance(answer, tuple) and len(answer) == 5 and isinstance(answer[4], dict)):
             raise ValueError(f"{self.name} {_OLD_GYM}")
         observation, reward, terminated, truncated, info = answer
@@ -275,13 +308,27 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
             self._now = frame, kept
             reward = reward if type(reward) is float else self._reward(reward)
             return frame, reward, terminated, truncated, kept
-        self._now = self._read(
-            observation, info, ended=terminated or truncated, terminated=terminated
-        )
-        frame, kept = self._now
+
+        try:
+            reward = self._reward(reward)
+            targets = self.info_reader and {INFO: self.info_reader.read(info, self._where())}
+            self._now = frame, kept = self._read(
+                observation, info, ended=terminated or truncated, terminated=terminated
+            )
+        except NotFinite as error:
+            return self._abandon(error, action)
+        return frame, reward, terminated, truncated, kept | targets if targets else kept
+
+    def _abandon(
+        self, error: Exception, action: Any
+    ) -> tuple[Observation, float, bool, bool, Info]:
+        """Truncates the episode at the position before a failed step. Raises as `_restart`."""
+        self._restart(error, f"step({action})")
+        self._last_info = None
+        frame, info = self._now
         if self.info_reader is not None:
-            kept = {**kept, INFO: self.info_reader.read(info, self._where())}
-        return frame, self._reward(reward), terminated, truncated, kept
+            info = {**info, INFO: self.info_reader.unknown()}
+        return frame, 0.0, False, True, info
 
     def step_unobserved(self, action: int) -> tuple[float, int, BoolArray | None]:
         """Like `step`, but faster without frames and checks.
@@ -305,7 +352,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         """Recreates the environment after `error`. Raises ValueError beyond `env.max_restarts`."""
         if any(text in str(error) for text in _OLD_GYM_ERRORS):
             raise ValueError(f"{self.name} {_OLD_GYM}") from error
-        message, allowed = self._failure(error, call), self._config.max_restarts
+        message = str(error) if isinstance(error, NotFinite) else self._failure(error, call)
+        allowed = self._config.max_restarts
         if self._restarts >= allowed:
             raise ValueError(
                 f"{message}; with env.max_restarts={allowed + 10} the environment is restarted "
@@ -322,6 +370,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         with contextlib.suppress(Exception):  # it is broken already
             self.env.close()
         self.attach(make_gym(self._config))
+        if self._mixer is not None:
+            self._mixer = SeedMixer(self.env)
 
     def success(self) -> float:
         """Returns the `success_of` the last step."""
@@ -347,30 +397,24 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
     ) -> tuple[Observation, Info]:
         """Returns the frame and the entries of `info` that are kept."""
         kept: Info = {}
-        if self._two_players:
-            self.unconverted = observation, info
         source, mask = self._mask(observation, info, ended=ended, terminated=terminated)
         if mask is not None:
             kept[MASK] = mask = self.actions.legal(mask, source)
             if not ended and not np.count_nonzero(mask):
                 raise ValueError(
-                    f"{self.name}: {source} allows no action, but the episode has not ended"
+                    f"{self.name}: {source} allows no action, but the episode has not ended, "
+                    f"{self._where()}. Return terminated=True if it is over, and otherwise add an "
+                    "action that passes, which is legal where no other one is"
                 )
             self._has_masks, self._has_only_frames = True, False
         elif self._has_masks and ended:
             kept[MASK] = np.zeros(self.num_actions, np.bool_)  # unknown, for a bootstrap
-        elif self._has_masks and not self._has_warned:
-            self._has_warned = True
-            _logger.warning(
-                "%s: an action_mask was given earlier, but none at step %d of an episode. "
-                "Without one, all actions count as legal; return it from every reset and step",
-                self.name,
-                self._num_steps,
-            )
+        elif self._has_masks:
+            raise ValueError(f"{self.name}: {MISSING_MASK.format(where=self._where())}")
         player = info.get("to_play")
         if player is not None:
             if int(player) not in range(1 + self._two_players):
-                hint = "needs env.num_players=2" if player == 1 else "must be 0 or 1"
+                hint = "needs env.num_players=2" if player == 1 else _PLAYER_NUMBERS
                 raise ValueError(f'{self.name}: info["to_play"]={player} {hint}')
             kept["to_play"] = int(player)
         elif self._two_players and not terminated:
@@ -379,7 +423,24 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
                 f'{self.name}: env.num_players=2 needs info["to_play"] (0 or 1) at every reset '
                 f"and step{detail if ended else ''}"
             )
-        return self.frames.frame(observation, kept.get("to_play", 0), self._previous_action), kept
+
+        frame = self.frames.frame(observation, kept.get("to_play", 0), self._previous_action)
+        if self._checks_values:
+            frame = self._finite_frame(frame)
+        if self._two_players:
+            self.unconverted = observation, info
+        return frame, kept
+
+    def _finite_frame(self, frame: Observation) -> Observation:
+        """Returns a copy as it is stored, which a failing step cannot overwrite."""
+        with np.errstate(over="ignore"):
+            frame = frame.astype(self.frames.frame_dtype)
+        if not self.frames.is_finite(frame):
+            raise NotFinite(
+                f"{self.name}: an observation holds a value that is not finite: "
+                f"{self.frames.non_finite(frame)} {self._where()}"
+            )
+        return frame
 
     def _mask(
         self, observation: Any, info: Info, *, ended: bool, terminated: bool
@@ -406,12 +467,18 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         return f"at step {self._num_steps} of the episode with seed {self._seed}"
 
     def _reward(self, reward: Any) -> float:
-        if isinstance(reward, _NUMBERS):
-            return float(reward)
-        array = np.asarray(reward)
-        if array.size != 1 or array.dtype.kind not in "fiub":
-            raise ValueError(f"{self.name}: a reward is {reward!r}, it must be one number")
-        return float(array.item())
+        if not isinstance(reward, _NUMBERS):
+            array = np.asarray(reward)
+            if array.size != 1 or array.dtype.kind not in "fiub":
+                whose = ", that of the player who has just moved" * self._two_players
+                raise ValueError(
+                    f"{self.name}: a reward is {reward!r}, it must be one number{whose}"
+                )
+            reward = array.item()
+        number = float(reward)
+        if self._checks_values and not abs(number) <= _LARGEST_REWARD:
+            raise NotFinite(f"{self.name}: a reward is not finite: it is {number} {self._where()}")
+        return number
 
 
 def not_deterministic(name: str, what: str) -> str:

@@ -16,6 +16,7 @@ from muzero.envs.base import BoolArray, FloatArray
 from muzero.envs.gym.actions import MOST_COUNTED, GymActions
 from muzero.envs.gym.creation import describe_error
 from muzero.envs.gym.frames import MASK, GymFrames
+from muzero.envs.gym.masks import MISSING_MASK
 from muzero.envs.gym.pettingzoo import possible_agents
 from muzero.envs.gym.spaces import SpaceChanges, describe_space, key_order
 from muzero.envs.interface import reading_interface
@@ -58,6 +59,7 @@ class AgentSpaces:
             masks = actions.masks
             masks.layout, masks.warns = config.mask_layout, seat == 0
             masks.is_reordered = key_order(actions.space) != key_order(current[agent][1])
+        self._masked_seats: set[int] = set()
         self.num_features = max(prod(frames.frame_shape) for frames in self.frames)
         self.num_actions = max(actions.num_actions for actions in self.actions)
 
@@ -73,8 +75,14 @@ class AgentSpaces:
         """Like `SeatGame.observe`, for an agent's observation and `info`."""
         self.read_features(seat, observation, features)
         actions, holder = self.actions[seat], info if MASK in info else observation
-        has_mask = isinstance(holder, Mapping) and MASK in holder
-        legal[: actions.num_actions] = actions.legal(holder[MASK], MASK) if has_mask else True
+        if isinstance(holder, Mapping) and MASK in holder:
+            self._masked_seats.add(seat)
+            legal[: actions.num_actions] = actions.legal(holder[MASK], MASK)
+        elif seat in self._masked_seats:
+            where = f"now for {self.agents[seat]}"
+            raise ValueError(f"{self.name}: {MISSING_MASK.format(where=where)}")
+        else:
+            legal[: actions.num_actions] = True
 
     def read_features(self, seat: int, observation: Any, features: FloatArray) -> None:
         """Writes an agent's observation to the start of `features`."""

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
+from math import prod
 from typing import Any
 
 import numpy as np
@@ -23,7 +24,7 @@ from muzero.envs.adapter_checks import (
     resolve_turn_order,
     steps_at_start,
 )
-from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, TimeStep
+from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, TimeStep, check_size
 from muzero.envs.gym.adapter import Row, make_row, not_deterministic
 from muzero.envs.gym.compare_copies import spot_checked_step
 from muzero.envs.gym.pettingzoo import AECAdapter
@@ -33,7 +34,7 @@ from muzero.envs.gym.running_statistics import running_statistics
 from muzero.envs.gym.simulated import SimulatedEnv, check_simulator
 from muzero.envs.gym.simulator import FirstOfBatch
 from muzero.envs.gym.vector import AsyncRows, LoopRows, Positions
-from muzero.envs.interface import with_interface
+from muzero.envs.interface import saved_interface, with_interface
 from muzero.envs.probe_progress import count_moves
 from muzero.envs.states import GameRules, RunningEnv
 
@@ -59,6 +60,9 @@ def describe_env(config: GymConfig) -> GymConfig:
     with closing(make_row(config)) as env:
         if problems := running_statistics(env):
             raise ValueError("\n".join(f"{config.id}: {problem}" for problem in problems))
+        if env.actions.masks.is_ambiguous:
+            env.actions.masks.needs_layout = True
+            env.reset(seed=0)
         if isinstance(env.unwrapped, FirstOfBatch) and config.action_repeat is None:
             config = replace(config, action_repeat=1)
         described = with_interface(config, **env.describe())
@@ -107,6 +111,9 @@ def _inspect(config: GymConfig) -> tuple[EnvSpec, Row]:
     bounds, scale = config.return_bounds, _reward_scale(config)
     notes = list(env.frames.notes)
     try:
+        if "spec" not in saved_interface(config):
+            size = prod(env.frames.frame_shape)
+            check_size(config.id, size, env.num_actions, config.num_players)
         if isinstance(env.unwrapped, FirstOfBatch):
             notes += check_simulator(config, env.unwrapped.simulator)
         turn_order = resolve_turn_order(

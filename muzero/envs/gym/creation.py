@@ -31,6 +31,7 @@ from muzero.host.extras import install_extra
 
 _EXTRAS = {"shimmy": "dmcontrol", "minatar": "minatar", "pettingzoo": "pettingzoo"}
 """The extra that installs each optional package."""
+_NO_RENDER_MODES = r".*The environment creator metadata doesn't include `render_modes`"
 
 
 def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
@@ -75,6 +76,8 @@ def _make(config: GymConfig, num_envs: int) -> gymnasium.Env[Any, Any] | Simulat
             env = gymnasium.make_vec(config.id, num_envs, "vector_entry_point", **config.kwargs)
         else:
             spec = pettingzoo_spec(config.id) or config.id
+            # Gymnasium warns of each instance whose `metadata` holds only a declaration.
+            warnings.filterwarnings("ignore", _NO_RENDER_MODES)
             env = gymnasium.make(spec, disable_env_checker=True, **config.kwargs)
         if isinstance(env, VectorEnv):
             return Simulator(env)

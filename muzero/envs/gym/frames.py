@@ -102,8 +102,8 @@ class GymFrames:
         self.scaling: tuple[_Numbers, _Numbers] | None = None
         """Offset and divisor, in the shape of the observation; None if values are not scaled."""
         if not stay and (offset.any() or (divisor != 1.0).any()):
-            self.scaling = offset.reshape(shape), divisor.reshape(shape)
-        self._bounds = low.reshape(shape), high.reshape(shape)
+            self.scaling = _compact(offset, shape), _compact(divisor, shape)
+        self._bounds = _compact(low, shape), _compact(high, shape)
         self.channels_last = len(shape) == 3 and self._has_channels_last(
             shape, config, are_bytes=are_bytes, is_known=channels_last
         )
@@ -375,6 +375,13 @@ def _format_path(path: _Path) -> str:
 def _is_discrete(space: Space[Any], dtypes: tuple[type, ...]) -> bool:
     """Whether `space` is one-hot, binary or a Box of one of `dtypes`."""
     return not isinstance(space, spaces.Box) or space.dtype in dtypes
+
+
+def _compact(values: _Numbers, shape: tuple[int, ...]) -> _Numbers:
+    """Reshapes `values`. Equal ones of a large image, which each environment has, are one view."""
+    if values.size > _MOST_FEATURES and (values == values[0]).all():
+        return np.broadcast_to(values[0], shape)
+    return values.reshape(shape)
 
 
 def _scaling(low: _Numbers, high: _Numbers) -> tuple[_Numbers, _Numbers]:

@@ -16,6 +16,10 @@ SUCCESS = "is_success"
 """The entry that says whether a task is solved. `success` is read too."""
 
 
+class NotFinite(ValueError):
+    """An environment returned NaN or infinity, which `env.max_restarts` may tolerate."""
+
+
 def success_of(info: Mapping[str, Any]) -> float:
     """Returns 1 or 0 if `info` says whether the task is solved, and otherwise NaN."""
     value = info.get(SUCCESS, info.get("success"))
@@ -82,7 +86,8 @@ def _entry(
     except (TypeError, ValueError):  # text, objects or ragged lists
         value = None
     if value is None or value.size == 0 or not np.isfinite(value).all():
-        raise ValueError(
+        kind = NotFinite if value is not None and value.size else ValueError
+        raise kind(
             f"{name}: info[{key!r}] is {info[key]!r} {where}. Entries in env.info_keys must be "
             "finite numbers or non-empty arrays of them"
         )

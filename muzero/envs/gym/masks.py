@@ -17,6 +17,10 @@ from muzero.envs.base import IS_ALLOWED
 
 METHOD = "action_masks()"
 """Source of masks that follow sb3-contrib's interface."""
+MISSING_MASK = (
+    "an action_mask was given earlier, but none {where}. Return it from every reset and step, "
+    "with all entries True where every action is legal"
+)
 _logger = logging.getLogger(__name__)
 
 
@@ -38,8 +42,16 @@ class MaskReader:
         """
         self.warns = True
         """Whether the next ambiguous mask is logged."""
+        self.needs_layout = False
+        """Whether an ambiguous mask (except sb3-contrib's) is an error, as in a new run."""
         self.is_reordered = False
         """Whether the action space's keys are in a different order than in training."""
+
+    @property
+    def is_ambiguous(self) -> bool:
+        """Whether a flat mask's length fits both layouts, and no setting decides."""
+        sizes = self._sizes
+        return self.layout is None and len(sizes) > 1 and sum(sizes) == math.prod(sizes)
 
     def legal(self, mask: Any, source: str) -> BoolArray:
         """Returns the `[A]` legal actions; all False if one of the choices has no legal value.
@@ -97,20 +109,23 @@ class MaskReader:
         if self.layout is not None:
             return self.layout
         layout = "joint" if self.prefers_joint and source != METHOD else "per_choice"
-        if self.warns:
-            self.warns = False
-            _logger.warning(
-                "%s: %s has %d entries, which for %s can mean one per value of each choice "
-                "(sb3-contrib's convention, env.mask_layout=per_choice) or one per combination "
-                "(env.mask_layout=joint). It is read as %s; set env.mask_layout in a new run to "
-                "confirm or change that",
-                self._name,
-                source,
-                sum(self._sizes),
-                self._space,
-                layout,
-                extra={IS_ALLOWED: True},
-            )
+        if not (self.warns or self.needs_layout):
+            return layout
+
+        ambiguity = (
+            f"{self._name}: {source} has {sum(self._sizes)} entries, which for {self._space} can "
+            "mean one per value of each choice (sb3-contrib's convention, "
+            "env.mask_layout=per_choice) or one per combination (env.mask_layout=joint)"
+        )
+        if self.needs_layout and source != METHOD:
+            raise ValueError(f"{ambiguity}; set one of these")
+        self.warns = False
+        _logger.warning(
+            "%s. It is read as %s; set env.mask_layout in a new run to confirm or change that",
+            ambiguity,
+            layout,
+            extra={IS_ALLOWED: True},
+        )
         return layout
 
     def _from_choices(self, flat: BoolArray) -> BoolArray:

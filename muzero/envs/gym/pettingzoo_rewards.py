@@ -1,5 +1,6 @@
 """Finds the rewards of one move in the two dictionaries that a PettingZoo game keeps them in."""
 
+import math
 from collections import defaultdict
 from collections.abc import Sequence
 from math import isclose
@@ -15,7 +16,13 @@ class NotZeroSum(ValueError):
 
 
 def is_zero_sum(rewards: Pair) -> bool:
-    """Returns whether the rewards cancel, up to rounding errors."""
+    """Returns whether the rewards cancel, up to rounding errors.
+
+    Raises:
+        ValueError: A reward is not finite, which says nothing about the kind of game.
+    """
+    if not all(map(math.isfinite, rewards)):
+        raise ValueError(f"a reward is not finite: the players got {list(rewards)}")
     return abs(sum(rewards)) <= 1e-6 * max(map(abs, rewards))
 
 

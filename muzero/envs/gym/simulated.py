@@ -3,7 +3,6 @@
 Shapes: `B` environments in all, `N` environments of one simulator, `*F` shape of one frame.
 """
 
-import logging
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import fields
@@ -21,6 +20,7 @@ from muzero.envs.base import BoolArray, EnvSpec, FloatArray, TimeStep
 from muzero.envs.gym.adapter import Row
 from muzero.envs.gym.creation import describe_error, make_simulator
 from muzero.envs.gym.info import SUCCESS, success_of
+from muzero.envs.gym.masks import MISSING_MASK
 from muzero.envs.gym.parts import encode_action
 from muzero.envs.gym.simulator import (
     Info,
@@ -35,7 +35,6 @@ from muzero.envs.gym.simulator import (
 )
 from muzero.envs.gym.simulator_arrays import batch_actions, batch_frames, write_legal
 
-_logger = logging.getLogger(__name__)
 _Result = TypeVar("_Result")
 _LARGEST_REWARD = np.finfo(np.float32).max
 _DECLARE = 'set metadata["autoreset_mode"] to the gymnasium.vector.AutoresetMode that it implements'
@@ -172,7 +171,6 @@ class _Block:
         self._has_mask = np.zeros(self._size, np.bool_)  # at the current position
         self._had_mask = np.zeros(self._size, np.bool_)
         self._uses_masks = bool(simulator.has_mask_method.any())  # otherwise steps skip that work
-        self._has_warned = False
         self.successes = np.full(self._size, np.nan)
 
     def reset(self, seed: int) -> TimeStep:
@@ -379,14 +377,8 @@ class _Block:
         playing = ~self._is_idle
         self._write_masks(self.simulator.masks_of_method, needs_mask & ~self._has_mask)
         self._had_mask |= self._has_mask
-        if not self._has_warned and (lacks := self._had_mask & playing & ~self._has_mask).any():
-            self._has_warned = True
-            _logger.warning(
-                "%s: an action_mask was given earlier, but none now for environment %d. Without "
-                "one, all actions count as legal; return it from every reset and step",
-                self._spec.name,
-                np.argmax(lacks),
-            )
+        if (lacks := self._had_mask & playing & ~self._has_mask).any():
+            self._fail(MISSING_MASK.format(where=f"now for environment {np.argmax(lacks)}"))
         has_none = ~self.legal.any(axis=1)
         if (is_stuck := has_none & playing).any():
             self._fail(

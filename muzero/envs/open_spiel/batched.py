@@ -96,6 +96,8 @@ class OpenSpielEnv:
                 if self._shows_ownership and info is not None:
                     info[row] = final_ownership(state, mover).ravel()
                 self._start(row)
+        if not np.isfinite(reward).all():
+            raise ValueError(f"{self.spec.name}: a reward is not finite; correct its returns()")
         self._num_steps += 1
         truncated = np.zeros(self.batch_size, np.bool_)
         if self._max_steps is not None:
@@ -171,4 +173,9 @@ class OpenSpielEnv:
         """Returns the frames, legal actions and `to_play` of the current positions."""
         self._legal, self._to_play = self._frames.legal(self._states, to_play), to_play
         frames = self._frames.frames(self._states, to_play, self._outcomes)
+        if frames.dtype.kind == "f" and not np.isfinite(frames).all():
+            raise ValueError(
+                f"{self.spec.name}: an observation holds a value that is not finite; correct its "
+                "tensor"
+            )
         return frames, self._legal.copy(), to_play.copy()

@@ -13,7 +13,7 @@ import pyspiel
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.adapter_checks import resolve_turn_order
-from muzero.envs.base import OWNERSHIP, BoolArray, EnvSpec, IntArray
+from muzero.envs.base import OWNERSHIP, BoolArray, EnvSpec, IntArray, check_size
 from muzero.envs.open_spiel.games.features import Tensors, Tiles, features_of, numbering_of
 from muzero.envs.open_spiel.games.ownership import ownership_shape
 from muzero.envs.open_spiel.games.symmetries import board_shape, symmetries
@@ -50,6 +50,9 @@ class OpenSpielFrames:
         self.numbering = numbering_of(config)
         """Converts between OpenSpiel's action numbers and the network's."""
         self._shows_player = game.num_players() == 2 and self.numbering.mirror is None
+        if config.interface is None:
+            size = game.observation_tensor_size()
+            check_size(config.name, size, self._num_actions, game.num_players())
         found = probe(game)
         if features is None:
             self._tensor_shape = _tensor_shape(game, config)

@@ -4,6 +4,7 @@ Shapes: `T` moves, `F` entries of a flattened frame, `A` actions.
 """
 
 from collections.abc import Callable
+from math import prod
 from typing import NamedTuple
 
 import numpy as np
@@ -16,6 +17,8 @@ from muzero.envs.symmetry import IndexArray
 
 NUM_MOVES = 2_000
 MAX_GAME_LENGTH = 400
+MOST_VALUES = 2**24
+"""Limits both for large frames, so that `Games.frames` takes about 64 MB."""
 ENOUGH_PLAYS = 4
 """Times that an action is played before its effect is taken as known."""
 _PURPOSE = "what moves change"
@@ -65,7 +68,7 @@ def play_game(
     """Plays one game in a batch of one. `choose` selects among the legal actions."""
     moves: list[tuple[object, ...]] = []
     now = env.reset(seed=seed)
-    for _ in range(MAX_GAME_LENGTH):
+    for _ in range(_affordable(env.spec, MAX_GAME_LENGTH)):
         position = flat_frame(env.spec, now.frame), now.legal[0], int(now.to_play[0])
         action = int(choose(np.flatnonzero(now.legal[0])))
         now = env.step(np.array([action]))
@@ -81,7 +84,7 @@ def play_games(env: BatchedEnv) -> Games:
     rng = np.random.default_rng(0)
     played = [play_game(env, 0, rng.choice, _PURPOSE)]
     num_moves = len(played[0].game)
-    while num_moves < NUM_MOVES:
+    while num_moves < _affordable(env.spec, NUM_MOVES):
         played.append(play_game(env, len(played), rng.choice, _PURPOSE))
         num_moves += len(played[-1].game)
     return _joined(played)
@@ -103,9 +106,14 @@ def with_rare_actions(env: BatchedEnv, games: Games) -> Games:
 
     played = [games]
     seed = int(games.game[-1])
-    while (counts[was_legal] < ENOUGH_PLAYS).any() and counts.sum() < 2 * NUM_MOVES:
+    most = 2 * _affordable(env.spec, NUM_MOVES)
+    while (counts[was_legal] < ENOUGH_PLAYS).any() and counts.sum() < most:
         played.append(play_game(env, seed + len(played), choose, "rare moves"))
     return _joined(played)
+
+
+def _affordable(spec: EnvSpec, num_moves: int) -> int:
+    return max(min(num_moves, MOST_VALUES // prod(spec.frame_shape)), 1)
 
 
 def _joined(parts: list[Games]) -> Games:

@@ -55,6 +55,8 @@ CLEARLY_BETTER = 0.15
 MIN_EXPLAINED = 0.8
 """Fraction of all changes that effects have to explain before a vector counts as a board."""
 MAX_PLANES = 128
+MAX_SQUARES = 10_000
+"""The transition has a table of all pairs of squares, which takes 800 MB at this size."""
 _ASYMMETRIC = (
     "rotated and mirrored random games were not valid games; a symmetry must keep the meaning of "
     "each plane, and turn an initial position into one that also occurs"
@@ -83,7 +85,7 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
     """Describes a game with two players and discrete actions. The result is deterministic.
 
     Raises:
-        ValueError: The environment fails, or declares a malformed layout.
+        ValueError: The environment fails, declares a malformed layout, or has too large a board.
     """
     config = sample.config.env
     env = sample.env
@@ -92,6 +94,11 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
     if not readings:
         return _why_no_board(sample)
     planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.rank)
+    if planes.height * planes.width > MAX_SQUARES:
+        raise ValueError(
+            f"{config.name}: the board has {planes.height}x{planes.width} squares, but the limit "
+            f"is {MAX_SQUARES:,}; use a smaller board"
+        )
 
     known_symmetries = env.spec.symmetries
     symmetries = None
@@ -121,10 +128,13 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
         board, soft_ends=not board.pays_only_at_end, pools_numbers=isinstance(config, GymConfig)
     )
 
+    num_symmetries = len(symmetries or known_symmetries or [None])
     evidence = [
         f"the board has {planes.height}x{planes.width} squares",
         f"an action is {layout.description} ({rate:.0%} of random moves changed that square)",
-        f"{len(symmetries or known_symmetries or [None])} symmetries, including the identity",
+        f"{num_symmetries} symmetries, including the identity"
+        if num_symmetries > 1
+        else "no symmetry but the identity",
     ]
     if not view.is_identity:
         evidence.append("player 1 sees it with the sides swapped")

@@ -59,16 +59,17 @@ def test_masks_are_taken_from_the_observation() -> None:
     assert make_spec(shown).frame_shape == (3,)
 
 
-def test_mask_given_only_at_reset_is_reported(caplog: pytest.LogCaptureFixture) -> None:
+def test_mask_given_only_at_reset_is_an_error() -> None:
     class Forgetful(Scripted):
         def reset(self, **kwargs: Any) -> Any:
             return super().reset(**kwargs)[0], {"action_mask": [1, 0, 0]}
 
     env = GymEnv(made(Forgetful), 2)
-    assert play(env, env.reset(0), 9, 0)[0].legal.all()
-    (message,) = (record.getMessage() for record in caplog.records)
-    assert "none at step 1 of an episode. Without one, all actions count as legal" in message
-    assert check_env(made(Forgetful)) == [message]
+    message = "an action_mask was given earlier, but none at step 1 of the episode"
+    with pytest.raises(ValueError, match=message):
+        play(env, env.reset(0), 1, 0)
+    (problem,) = check_env(made(Forgetful))
+    assert message in problem
 
 
 def test_invalid_mask_from_a_method_is_reported() -> None:

@@ -1,6 +1,7 @@
 """Masks of actions with several choices, in every layout."""
 
 import itertools
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -37,7 +38,6 @@ def test_flat_mask_has_one_entry_per_value_of_each_choice(space, sizes):
 @pytest.mark.parametrize(
     ("layout", "is_new_run", "expected", "warns"),
     [
-        (None, True, {(0, 1)}, True),
         (None, False, {(0, 0), (1, 1)}, True),
         ("per_choice", True, {(0, 1)}, False),
         ("joint", True, {(0, 0), (1, 1)}, False),
@@ -53,6 +53,20 @@ def test_ambiguous_mask_is_never_read_silently(layout, is_new_run, expected, war
     for seed in range(2):
         assert allowed(row.actions, row.reset(seed=seed)[1]["action_mask"]) == expected
     assert caplog.text.count("env.mask_layout=joint") == warns
+
+
+def test_ambiguous_mask_needs_a_layout_in_a_new_run():
+    run = config(actions=spaces.MultiDiscrete([2, 2]), info={"action_mask": [1, 0, 0, 1]})
+    with pytest.raises(ValueError, match=r"env.mask_layout=joint\); set one of these"):
+        describe_env(run)
+    assert describe_env(config(actions=spaces.MultiDiscrete([2, 2]))).mask_layout is None
+
+
+def test_run_saved_with_an_ambiguous_mask_keeps_its_layout():
+    saved = describe_env(config(actions=spaces.MultiDiscrete([2, 2])))
+    run = config(actions=spaces.MultiDiscrete([2, 2]), info={"action_mask": [1, 0, 0, 1]})
+    row = make_row(replace(run, interface=saved.interface))
+    assert allowed(row.actions, row.reset(seed=0)[1]["action_mask"]) == {(0, 1)}
 
 
 def test_joint_mask_is_recognized_by_its_length():
