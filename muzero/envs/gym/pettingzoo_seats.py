@@ -12,6 +12,7 @@ import numpy as np
 
 from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray
+from muzero.envs.display import format_action
 from muzero.envs.gym.actions import GymActions
 from muzero.envs.gym.agent_spaces import AGENTS, AgentSpaces
 from muzero.envs.gym.creation import describe_error, import_id, prepare_rendering
@@ -132,6 +133,16 @@ class _PettingZooSeats(SeatGame):
             self._spaces.read_features(seat, observation, features)
         return observation is not None
 
+    def seen(self) -> Any:
+        """Returns the observation of the seat to move, as the environment gives it."""
+        raise NotImplementedError
+
+    def action_name(self, action: int) -> str:
+        """Returns the environment's name of an action of the seat to move, or else its value."""
+        own = self._spaces.actions[self.seat].to_env(action)
+        named = getattr(self._env.unwrapped, "action_to_string", None)
+        return format_action(own) if named is None else str(named(own))
+
     def close(self) -> None:
         self._env.close()
 
@@ -177,6 +188,10 @@ class AECSeats(_PettingZooSeats):
         """Writes the selected agent's observation and mask."""
         env, agent = self._env, self._env.agent_selection
         self._spaces.read(self.seat, env.observe(agent), env.infos[agent], features, legal)
+
+    def seen(self) -> Any:
+        """Returns the selected agent's observation."""
+        return self._env.observe(self._env.agent_selection)
 
     def truncate(self) -> Sequence[float]:
         """Pays the waiting agents, some of which may have terminated before their turn."""
@@ -247,6 +262,10 @@ class ParallelSeats(_PettingZooSeats):
         info = self._infos.get(agent, {})
         self._spaces.read(self.seat, self._observations[agent], info, features, legal)
 
+    def seen(self) -> Any:
+        """Returns the next agent's observation."""
+        return self._observations[self._spaces.agents[self.seat]]
+
     def _begin_round(self, agents: list[Any]) -> None:
         self._agents = agents
         self._chosen: dict[Any, Any] = {}
@@ -303,6 +322,12 @@ def _spec(config: GymConfig, spaces: AgentSpaces) -> EnvSpec:
         max_episode_steps=config.max_episode_steps,
         warnings=tuple(map(changed_warning, spaces.changes.warnings)),
     )
+
+
+def make_seats(config: GymConfig) -> AECSeats | ParallelSeats:
+    """Returns one game. Raises ValueError if the environment is unsupported."""
+    spaces, env = agent_spaces(config), _required(config)
+    return AECSeats(env, spaces) if _is_aec(env) else ParallelSeats(env, spaces)
 
 
 def make_batch(config: GymConfig, batch_size: int) -> SeatBatch:
