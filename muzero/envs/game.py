@@ -5,6 +5,7 @@ Gymnasium and PettingZoo.
 """
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypeGuard
 
 import numpy.typing as npt
@@ -17,6 +18,34 @@ if TYPE_CHECKING:
 
 GYMNASIUM = "gymnasium"
 """The `short_name` of a `GymGame`, which no OpenSpiel game has."""
+
+
+@dataclass(frozen=True)
+class Information:
+    """What the players of a game cannot know."""
+
+    has_chance: bool = False
+    """Whether the players cannot foresee a move's outcome, because of dice or hidden cards."""
+    has_random_start: bool = False
+    hidden: str | None = None
+    """The evidence that the state holds more than the player to move has seen, if there is any."""
+    private: str | None = None
+    """The evidence that one player has seen more than the other. It implies `hidden`."""
+
+    @property
+    def has_hidden_information(self) -> bool:
+        """Whether a copy of the state, or a picture of it, would give a secret away."""
+        return self.hidden is not None
+
+    def require_open(self, feature: str, name: str, alternative: str) -> None:
+        """Raises ValueError if `feature`, which steps copies of the game `name`, would cheat."""
+        if self.hidden is not None:
+            raise ValueError(
+                f"{feature} looks ahead in copies of {name}, which would show it hidden "
+                f"information: {self.hidden}. Add that to the observation, or make each random "
+                f"draw from self.np_random in the step that reveals it, or {alternative}. If "
+                'nothing is hidden, declare metadata["muzero"] = {"has_hidden_information": False}'
+            )
 
 
 class GameState(Protocol):
@@ -77,9 +106,6 @@ class Game(Protocol):
     def max_utility(self) -> float:
         """Returns the highest possible return."""
 
-    def max_chance_outcomes(self) -> int:
-        """Returns 0 if equal actions always give equal games."""
-
     def get_type(self) -> Any:
         """Returns an object whose `short_name` selects the extras of a particular game."""
 
@@ -111,6 +137,21 @@ class GameFrames(Protocol):
 def is_gym_game(game: Game) -> TypeGuard["GymGame"]:
     """Returns whether it is a `GymGame`, without importing Gymnasium."""
     return bool(game.get_type().short_name == GYMNASIUM)
+
+
+def information(game: Game) -> Information:
+    """Returns what OpenSpiel declares of a game, or what a test shows of any other."""
+    if is_gym_game(game):
+        return game.information
+    kind = game.get_type()
+    is_perfect = kind.information.name == "PERFECT_INFORMATION"
+    secret = None if is_perfect else "players have hidden information"
+    return Information(
+        has_chance=kind.chance_mode.name != "DETERMINISTIC",
+        has_random_start=game.new_initial_state().is_chance_node(),
+        hidden=secret,
+        private=secret,
+    )
 
 
 def is_gym_position(state: GameState) -> TypeGuard["GymPosition"]:

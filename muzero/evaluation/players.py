@@ -123,7 +123,7 @@ class AlphaBetaPlayer(_SamplingPlayer):
             raise ValueError(f"alphabeta:{depth} must see at least 1 move ahead")
         if is_gym_game(game):
             game.require_copies(f"alphabeta:{depth}")
-            if game.lookahead.has_chance:
+            if game.information.has_chance:
                 raise ValueError(
                     f"alphabeta needs a game with no chance, so {game} is not supported; use "
                     "rollout:<simulations>"

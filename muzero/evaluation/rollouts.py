@@ -49,9 +49,10 @@ class _Simulation:
 
 def uct_move(game: GymGame, root: Node, *, num_simulations: int, c: float, seed: int) -> int:
     """Returns a proved win, or else the most visited move that is not a proved loss."""
+    game.require_copies(f"rollout:{num_simulations}")
     rng = random.Random(seed)
     top = _Edge()
-    solves = not game.lookahead.has_chance
+    solves = not game.information.has_chance
     with game.lock, seeded_globals(seed):
         for _ in range(num_simulations):
             _simulate(top, _Simulation(game, root, rng.getrandbits(63)), rng, c, solves, game)

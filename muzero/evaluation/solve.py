@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from mcts.base import BoolArray, RootOutput
 from muzero.config.environments import GymConfig
+from muzero.envs.gym.information import measure_information
 from muzero.envs.registry import describe_env, make_rules, make_spec, untracked
 from muzero.envs.states import RunningEnv, start_key
 from muzero.evaluation.agent import Agent
@@ -126,6 +127,8 @@ def solve(
         rules = make_rules(config)
         legal = None if seen.legal is None else seen.legal[0]
         start = rules.copy(RunningEnv(env, (seed, 0), 0, legal))
+        found = measure_information(config)
+        found.require_open("solve", config.name, "play with Agent.choose")
     except ValueError as error:
         if plan is None:
             raise

@@ -9,6 +9,7 @@ import pytest
 from open_spiel.python.algorithms.minimax import alpha_beta_search
 
 from muzero.config.environments import GymConfig
+from muzero.envs.game import Information
 from muzero.envs.registry import describe_env, has_two_players, make_game
 from muzero.evaluation.arena import MatchResult, draw_setups, play_games, read_records
 from muzero.evaluation.evaluator import evaluate_opponents, make_opponent
@@ -62,8 +63,8 @@ def test_looking_ahead_does_not_foresee_the_dice():
         str(after(game, seed).child(1)) == str(after(game, seed, 1)) for seed in range(60)
     ]
     assert 2 <= sum(agreements) <= 22  # one in six
-    assert game.lookahead == (None, True)
-    assert game_of("Isolation").lookahead == (None, False)  # only its start is random
+    assert game.copy_problem is None and game.information == Information(has_chance=True)
+    assert game_of("Isolation").information == Information(has_random_start=True)
 
 
 def test_illegal_action_is_rejected():

@@ -18,8 +18,10 @@ from muzero.envs.gym.copies import (
     reseed,
     seed_action_space,
 )
+from muzero.envs.gym.information import measure_information
 from muzero.envs.gym.internals import all_layers
 from muzero.envs.gym.rules import GymRules, GymState, Outcome
+from muzero.envs.interface import TASK, saved_interface
 
 logger = logging.getLogger(__name__)
 
@@ -55,7 +57,8 @@ def check_copies(config: GymConfig, *, quick: bool = False) -> bool:
         Whether copies with different seeds had different outcomes.
 
     Raises:
-        ValueError: The environment cannot be copied, or a copy differs from it.
+        ValueError: The environment cannot be copied, a copy differs from it, or, unless `quick`,
+            a copy knows what is hidden from the player.
     """
     config = replace(config, reward_scale=1.0, max_restarts=0)
     rules = GymRules(config, make_spec(config), 1)
@@ -66,7 +69,11 @@ def check_copies(config: GymConfig, *, quick: bool = False) -> bool:
             check.repeat(ENOUGH_STEPS if quick else MAX_STEPS)
         else:
             check.repeat(0 if quick else NUM_STEPS)
-    if check.leaked and not quick:
+    if quick:
+        return check.is_random
+
+    require_no_secrets(config)
+    if check.leaked:
         logger.warning(
             "%s: set_state() does not restore %s. This changed no step of random play, but if "
             "steps depend on it, add it to get_state() and set_state()",
@@ -74,6 +81,13 @@ def check_copies(config: GymConfig, *, quick: bool = False) -> bool:
             check.leaked,
         )
     return check.is_random
+
+
+def require_no_secrets(config: GymConfig) -> None:
+    """Raises ValueError if a search with the rules would see hidden information."""
+    if saved_interface(config).get(TASK, {}).get("has_hidden_information") is not False:
+        found = measure_information(config)
+        found.require_open("search.dynamics=rules", config.name, "set search.dynamics=learned")
 
 
 class _Check:

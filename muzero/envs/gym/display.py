@@ -46,7 +46,9 @@ class GymReader:
         """Returns the board of `state`."""
         if self._diagram is not None:
             return self._diagram.board(self._position(state.node))
-        if state.node.is_imagined or not self._game.is_reproducible:
+        # `render` may show what the player to move cannot see.
+        may_render = self._game.is_reproducible and not self._hides
+        if state.node.is_imagined or not may_render:
             return Board("text", str(state))
         shown = {mode: self._render(row, state.node) for mode, row in self._renderers.items()}
         picture = shown.get("rgb_array")
@@ -82,13 +84,17 @@ class GymReader:
         alike = [each for each, cells in anchors.items() if cells == anchor]
         paths = {each: anchor[:1] for each in alike}
         results = {}
-        looks_ahead = self._game.lookahead.problem is None
+        looks_ahead = self._game.copy_problem is None and not self._hides
         if looks_ahead and (diagram.has_several_moves_per_cell or len(anchor) > 1):
             results = {each: self.read(state.child(each)) for each in alike}
             paths = _shortened({x: _path(board, results[x], anchor, node.to_play) for x in alike})
         labels = _labels(board, paths, results)
         names = {each: self._game.name_of(each) or labels[each] for each in alike}
         return {each: MoveText(names[each], names[each], paths[each]) for each in alike}
+
+    @property
+    def _hides(self) -> bool:
+        return self._game.information.has_hidden_information
 
     def _values(self, node: Node) -> npt.NDArray[np.float32]:
         return flat_frame(self._game.spec, node.frame[None])

@@ -16,6 +16,7 @@ from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from operator import attrgetter
+from types import SimpleNamespace
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -24,11 +25,12 @@ import numpy.typing as npt
 from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray, EnvSpec
 from muzero.envs.display import format_action
-from muzero.envs.game import GYMNASIUM
+from muzero.envs.game import GYMNASIUM, Information
 from muzero.envs.global_generators import seeded_globals
 from muzero.envs.gym.adapter import Info, Row, make_row, not_deterministic
 from muzero.envs.gym.copies import Copier, derived_key, make_copier, reseed
 from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.information import measure_information
 from muzero.envs.gym.internals import generator_paths
 from muzero.envs.gym.parts import encode_action
 from muzero.envs.gym.wrappers import AnyEnv
@@ -87,15 +89,6 @@ class Node:
         return outcome + self.frame.tobytes() + self.legal.tobytes()
 
 
-class Lookahead(NamedTuple):
-    """What random games show about copies of an environment."""
-
-    problem: str | None
-    """Why copies cannot be used; None if they can."""
-    has_chance: bool = False
-    """Whether a move can have several outcomes."""
-
-
 class _Type(NamedTuple):
     short_name: str = GYMNASIUM
 
@@ -134,10 +127,6 @@ class GymGame:
     def max_utility(self) -> float:
         """Returns the higher of `env.return_bounds`, or 1 without them."""
         return (self.config.return_bounds or (-1.0, 1.0))[1]
-
-    def max_chance_outcomes(self) -> int:
-        """Returns the number of seeds."""
-        return NUM_SEEDS
 
     def get_type(self) -> _Type:
         """Returns a name that no OpenSpiel game has."""
@@ -287,9 +276,14 @@ class GymGame:
         return child
 
     @cached_property
-    def lookahead(self) -> Lookahead:
-        """Compares each move of a few random games with the same move in copies."""
-        has_chance = False
+    def information(self) -> Information:
+        """Whether the game has chance or hidden information."""
+        with self.lock:
+            return measure_information(self.config)
+
+    @cached_property
+    def copy_problem(self) -> str | None:
+        """Why copies cannot be used, from comparing them with the moves of a few random games."""
         with self.lock:
             for seed in range(_PROBED_GAMES):
                 rng = np.random.default_rng(seed)
@@ -301,23 +295,29 @@ class GymGame:
                         node.snapshot = self._copier.capture(env)
                         twin = self._copier.restore_like(node.snapshot, env)
                         same = self._step_copy(twin, node, action, node.key)
-                        other = self.imagine(node, action)
                         node = self.play(node, action)
                     except Exception as error:  # copying runs the user's code
-                        return Lookahead(f"copying it raises {type(error).__name__}: {error}")
+                        return f"copying it raises {type(error).__name__}: {error}"
                     if same.appearance != node.appearance:
-                        return Lookahead(f"a copy made with {self._copier.method} differs from it")
-                    has_chance |= other.appearance != node.appearance
-        return Lookahead(None, has_chance)
+                        return f"a copy made with {self._copier.method} differs from it"
+        return None
+
+    @property
+    def lookahead(self) -> Any:
+        """Holds the `copy_problem` as `problem`."""
+        return SimpleNamespace(problem=self.copy_problem)
 
     def require_copies(self, feature: str) -> None:
-        """Raises ValueError, which names the `feature`, if the game cannot be copied."""
-        if problem := self.lookahead.problem:
+        """Raises ValueError, which names the `feature`, if copies fail or would reveal a secret."""
+        others = (
+            "choose an opponent that needs no copies: random, a run, or python:<module>:<function>"
+        )
+        if problem := self.copy_problem:
             raise ValueError(
                 f"{feature} looks ahead in copies of {self}, but {problem}. Give the environment "
-                "methods get_state() and set_state(state) that cover all of its state, or choose "
-                "an opponent that needs no copies: random, a run, or python:<module>:<function>"
+                f"methods get_state() and set_state(state) that cover all of its state, or {others}"
             )
+        self.information.require_open(feature, str(self), others)
 
     def name_of(self, action: int) -> str | None:
         """Returns the environment's own name of an action, if it has names."""
@@ -401,7 +401,7 @@ class GymPosition:
 
     def child(self, action: int) -> "GymPosition":
         """Plays a move in a copy, or if there can be none, in a replay."""
-        if self._node is not None and self._game.lookahead.problem is None:
+        if self._node is not None and self._game.copy_problem is None:
             return GymPosition(self._game, self._game.imagine(self._node, action))
         child = self.clone()
         child.apply_action(action)

@@ -5,6 +5,7 @@ import sys
 from collections.abc import Sequence
 from contextlib import closing, suppress
 from copy import deepcopy
+from dataclasses import replace
 from typing import Any
 
 import gymnasium
@@ -17,6 +18,7 @@ from muzero.envs.gym.actions import GymActions
 from muzero.envs.gym.agent_spaces import AGENTS, AgentSpaces
 from muzero.envs.gym.creation import describe_error, import_id, prepare_rendering
 from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.information import measure_information
 from muzero.envs.gym.pettingzoo import (
     AECAdapter,
     find_creator,
@@ -25,6 +27,7 @@ from muzero.envs.gym.pettingzoo import (
     why_not_two_player,
 )
 from muzero.envs.gym.pettingzoo_rewards import NotZeroSum, RewardLedger
+from muzero.envs.gym.players import shows_two_players
 from muzero.envs.interface import changed_error, changed_warning, saved_interface, with_interface
 from muzero.envs.named_objects import load_named
 from muzero.envs.seats import (
@@ -78,18 +81,27 @@ def why_seats(config: GymConfig) -> str | None:
     """Returns why the environment needs seats; None if it does not, or cannot be created."""
     try:
         env = _create(config)
+        if env is None:
+            return _why_private(config)
     except ValueError:  # the usual adapter reports it
         return None
-    if env is None:
-        return None
     with closing(env):
-        if any(kind.__name__ == "RLCardBase" for kind in type(env.unwrapped).__mro__):
-            return "players have hidden cards"
         if reason := why_not_two_player(env):
             return reason
         if is_simultaneous(env):
             return 'players move simultaneously (metadata["is_parallelizable"])'
-        return _why_not_zero_sum(AECAdapter(env), config)
+        if reason := _why_not_zero_sum(AECAdapter(env), config):
+            return reason
+    with suppress(ValueError):  # likewise
+        return _why_private(config)
+    return None
+
+
+def _why_private(config: GymConfig) -> str | None:
+    """Returns the evidence that the two players of a game know different things."""
+    if config.library == "envpool" or not (config.num_players == 2 or shows_two_players(config)):
+        return None
+    return measure_information(replace(config, num_players=2, seats=False)).private
 
 
 def _why_not_zero_sum(env: AECAdapter, config: GymConfig) -> str | None:
@@ -215,6 +227,13 @@ class AECSeats(_PettingZooSeats):
             for seat, agent in enumerate(self._spaces.agents):
                 if agent not in env.agents:
                     rewards[seat] = self._ledger.pay_out_of_turn(env, agent)
+        if env.agents and all(env.terminations[agent] for agent in env.agents):
+            # Nothing is left to select, and many games do not implement `step(None)`.
+            for agent in env.agents:
+                seat = self._seat_of(agent)
+                rewards[seat] += self._ledger.pay(agent, float(env._cumulative_rewards[agent]))
+                left.append((seat, TERMINATED))
+            return rewards
         while env.agents:
             agent = env.agent_selection
             seat = self._seat_of(agent)
@@ -274,6 +293,13 @@ class ParallelSeats(_PettingZooSeats):
 
 def _required(config: GymConfig) -> Any:
     if (env := _create(config)) is None:
+        if private := _why_private(config):
+            raise ValueError(
+                f"{config.name} has hidden information: {private}. That needs algorithm=seats, "
+                "which takes PettingZoo and OpenSpiel games, so write it as a PettingZoo AECEnv. "
+                "If it is meant to be public, add it to the observation. env.seats=false trains "
+                "the game as it is, but gives an agent that can be exploited"
+            )
         raise ValueError(
             "env.seats=true needs an OpenSpiel game or a PettingZoo environment, but "
             f"env.id={config.id} is neither; remove algorithm=seats or env.seats=true"

@@ -17,6 +17,8 @@ from muzero.layouts.registry import all_layouts, as_entry
 
 DECLARED = "declared by the environment"
 """The evidence for a property that `metadata["muzero"]` gives."""
+VERIFIED = "rewards_verified"
+"""The entry of `metadata["muzero"]` with which a game skips the tests of `check_rewards`."""
 MOST_SURPRISES = 0.03
 """With a higher `surprise_rate`, the model cannot be exact."""
 
@@ -29,6 +31,9 @@ class Properties:
     """The name of the layout in which `algorithm=muzero` reads an observation."""
     has_chance: bool = False
     """Whether an action can have different outcomes at one observation."""
+    has_hidden_information: bool = False
+    """Whether a copy knows more than the player to move. It is tested only in a two-player game,
+    and for a search with the rules."""
     surprise_rate: float = limited(0.0, FRACTION)
     """Fraction of the moves in which hidden state or chance moves an object of a grid."""
     num_frames: int = limited(1, AT_LEAST_1)
@@ -107,10 +112,10 @@ def declared_properties(name: str, entries: Mapping[str, Any]) -> dict[str, Any]
     """
     where = f'{name}: metadata["muzero"]'
     types: dict[str, Any] = {each.name: each.type for each in fields(Properties)}
-    of_layouts = [each.declarable for each in all_layouts().values() if each.declarable]
-    declared = {key: value for key, value in entries.items() if key not in of_layouts}
+    others = [VERIFIED, *(each.declarable for each in all_layouts().values() if each.declarable)]
+    declared = {key: value for key, value in entries.items() if key not in others}
     if declared.keys() - types.keys():
-        known = ", ".join([*types, *of_layouts])
+        known = ", ".join([*types, *others])
         raise ValueError(f"{where} is {declared!r}; make it a dict with any of {known}")
 
     values = {}

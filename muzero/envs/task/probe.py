@@ -1,6 +1,5 @@
 """Describes a task from its declarations and from one session of random play."""
 
-import logging
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import replace
@@ -11,6 +10,7 @@ import numpy as np
 from muzero.config.environments import EnvConfig, GymConfig
 from muzero.config.schema import Config
 from muzero.envs.check import state_across_resets
+from muzero.envs.game import Information
 from muzero.envs.interface import FOUND_HISTORY, saved_interface
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_rules, make_spec
@@ -25,8 +25,6 @@ from muzero.envs.task.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, find_p
 from muzero.envs.task.random_play import RandomPlay, omitted_state
 from muzero.envs.whole_batches import simulator_size
 from muzero.layouts.base import Match
-
-logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
@@ -84,9 +82,8 @@ class Probe:
 
         played = replace(self.played(config), discount=config.targets.discount or 1.0)
         task = replace(_with_loops(task, played), largest_return=played.largest_return)
-        if config.search.dynamics == "rules" and getattr(env, "stochastic", False) is None:
-            differ = self._once("copies", env, lambda: _copies_differ(env, played))
-            task = replace(task, has_chance=differ)
+        if isinstance(env, GymConfig):
+            task = self._with_information(task, config, env)
         for name, value in declared.items():
             task = _with(task, name, value, DECLARED)
         return task
@@ -163,6 +160,20 @@ class Probe:
             if num_moves := self.steps(config).take(wanted, cost, least=RESET_CHECK_MOVES):
                 warnings.append(state_across_resets(env, num_moves))
         return [warning for warning in warnings if warning]
+
+    def _with_information(
+        self, task: TaskDescription, config: Config, env: GymConfig
+    ) -> TaskDescription:
+        """Adds the chance and the secrets that random play misses if no position repeats."""
+        has_rules = config.search.dynamics == "rules"
+        if has_rules and env.stochastic is None:
+            task = replace(task, has_chance=self._once("copies", env, lambda: _copies_differ(env)))
+        if env.num_players == 1 and not has_rules:  # these models predict the expected outcome
+            return task
+        found = self._once("information", env, lambda: _information(env))
+        if found.hidden is not None:
+            task = _with(task, "has_hidden_information", True, found.hidden)
+        return replace(task, has_chance=task.has_chance or found.has_chance)
 
     def _once(self, name: str, env: EnvConfig, compute: Callable[[], T]) -> T:
         key = name, repeat_of(env), *(getattr(env, each, None) or None for each in _READING)
@@ -318,18 +329,13 @@ def _with_loops(task: TaskDescription, played: RandomPlay) -> TaskDescription:
     return _with(task, "idle_reward", idle_reward, "loops gain nothing")
 
 
-def _copies_differ(env: EnvConfig, played: RandomPlay) -> bool:
-    """Returns whether copies of the environment differ, and warns if they know too much."""
+def _information(env: GymConfig) -> Information:
+    from muzero.envs.gym.information import measure_information  # needs gymnasium
+
+    return measure_information(env)
+
+
+def _copies_differ(env: GymConfig) -> bool:
     from muzero.envs.gym.check_copies import check_copies  # needs gymnasium
 
-    assert isinstance(env, GymConfig)
-    is_random = check_copies(env)
-    if played.stochastic and not is_random:
-        logger.warning(
-            "%s: an action had different outcomes at the same observation, but all copies of a "
-            "position have the same outcome. The search therefore sees state that is hidden from "
-            "the agent, such as a deck that was shuffled in advance. To hide it, make each random "
-            "draw from self.np_random in the step that reveals it",
-            env.name,
-        )
-    return is_random
+    return check_copies(env)
