@@ -210,7 +210,11 @@ def changed_error(
             f"the environment now has observations of the shape {list(observation_shape)} and "
             f"{num_actions} actions."
         )
-    return ValueError("\n".join([*lines, "Restore the environment as it was, or start a new run."]))
+    lines.append(
+        "Restore the environment as it was, or start a new run. With init_from=<this run>, it "
+        "starts from the weights that still fit, as most of a board's do at another size."
+    )
+    return ValueError("\n".join(lines))
 
 
 @lru_cache(maxsize=8)
