@@ -113,6 +113,15 @@ def format_action(action: Any) -> str:
     return " ".join(str(x) if isinstance(x, int) else f"{x:.3g}" for x in np.ravel(action).tolist())
 
 
+def format_observation(observation: Any) -> str:
+    """Formats an environment's whole observation, without its action mask."""
+    with np.printoptions(threshold=np.iinfo(np.int32).max, linewidth=200):
+        if not isinstance(observation, dict):
+            return str(observation)
+        parts = (f"{name}:\n{x}" for name, x in observation.items() if name != "action_mask")
+        return "\n".join(parts)
+
+
 def as_image(array: npt.NDArray[Any]) -> npt.NDArray[np.uint8]:
     """Converts a grayscale, RGB or RGBA result of `render()` to `[H, W, 3]`.
 

@@ -8,16 +8,68 @@ from typing import Any
 
 import numpy as np
 
-from muzero.config.environments import EnvConfig, OpenSpielConfig
+from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
+from muzero.envs.display import format_observation
 from muzero.envs.open_spiel.returns import returns_of
-from muzero.envs.seats import SeatFrames, next_seed
+from muzero.envs.seats import LONGEST_REPLAY, TRUNCATED, SeatFrames, next_seed
 from muzero.evaluation.agent import Agent
 from muzero.play.errors import RequestError, Versioned
 from muzero.play.words import named_action
 
 _SIDES = {"first": 1, "second": 2}
 HELP = "Enter a move by its name or number.   n new game   s SEAT change seats   q quit"
+
+
+class _OpenSpielTable:
+    """Describes an OpenSpiel game to a person. The whole state is revealed after the end."""
+
+    def __init__(self, config: OpenSpielConfig) -> None:
+        from muzero.envs.open_spiel.loading import load_game  # other games need no OpenSpiel
+        from muzero.envs.open_spiel.seats import OpenSpielSeats, SeatView
+
+        game = load_game(config)
+        self._type = game.get_type()
+        self.game = OpenSpielSeats(SeatView(game))
+        if not (
+            self._type.provides_information_state_string or self._type.provides_observation_string
+        ):
+            raise ValueError(f"{config.name} has no text that shows one player's view of the game")
+
+    def movers_text(self) -> str:
+        state, seat = self.game.state, self.game.seat
+        texts = []
+        if self._type.provides_observation_string:
+            texts.append(state.observation_string(seat))
+        if self._type.provides_information_state_string:
+            texts.append(state.information_state_string(seat))
+        return "\n\n".join(dict.fromkeys(texts))
+
+    def action_name(self, action: int) -> str:
+        return str(self.game.state.action_to_string(self.game.seat, action))
+
+    def outcome(self, last_text: str, rewards: list[float]) -> tuple[str, list[float]]:
+        """Returns the final text and the returns. Chance alone can end a game, without a step."""
+        return str(self.game.state), returns_of(self.game.state)
+
+
+class _PettingZooTable:
+    """Describes a PettingZoo game by a seat's observation, since `render()` may show all cards."""
+
+    def __init__(self, config: GymConfig) -> None:
+        from muzero.envs.gym.pettingzoo_seats import make_seats  # needs Gymnasium
+
+        self.game = make_seats(config)
+
+    def movers_text(self) -> str:
+        return format_observation(self.game.seen())
+
+    def action_name(self, action: int) -> str:
+        return self.game.action_name(action)
+
+    def outcome(self, last_text: str, rewards: list[float]) -> tuple[str, list[float]]:
+        """Returns the final text and the returns."""
+        return last_text and f"Before your last move, you saw:\n{last_text}", rewards
 
 
 class SeatSession(Versioned):
@@ -33,21 +85,16 @@ class SeatSession(Versioned):
 
     def __init__(self, agent: Agent, config: EnvConfig, spec: EnvSpec, *, side: str, seed: int):
         super().__init__()
-        if not isinstance(config, OpenSpielConfig):
-            raise ValueError(
-                f"{config.name} has no text that shows one agent only what it may see, so it "
-                "cannot be played here; use muzero.load_agent in your own loop (docs/games.md)"
-            )
-        from muzero.envs.open_spiel.loading import load_game  # other games need no OpenSpiel
-        from muzero.envs.open_spiel.seats import OpenSpielSeats, SeatView
-
-        game = load_game(config)
-        self._type, self._game = game.get_type(), OpenSpielSeats(SeatView(game))
-        if not (
-            self._type.provides_information_state_string or self._type.provides_observation_string
-        ):
-            raise ValueError(f"{config.name} has no text that shows one player's view of the game")
+        self._table: _OpenSpielTable | _PettingZooTable
+        if isinstance(config, GymConfig):
+            self._table = _PettingZooTable(config)
+        else:
+            assert isinstance(config, OpenSpielConfig)
+            self._table = _OpenSpielTable(config)
+        self._game = self._table.game
         self._agent, self._spec, self._seed = agent, spec, seed
+        # The agent would otherwise play on forever in a game that the person's seat has left.
+        self._max_steps = config.max_episode_steps or LONGEST_REPLAY
         self._frames = SeatFrames(spec, config.num_stacked_frames)
         self._seat, self._num_games, self._total = self._seat_of(side), 0, 0.0
         agent.reseed(seed)
@@ -63,33 +110,25 @@ class SeatSession(Versioned):
     def play(self, version: int, action: int) -> None:
         """Plays the person's move, then the agent's until the person is to move again."""
         with self.changing(version):
-            if self._game.seat < 0:
+            if self._returns is not None:
                 raise RequestError("game_over", "the game is over")
-            if action not in self._game.state.legal_actions():
+            if action not in self._legal:
                 raise RequestError("illegal_move", f"{action} is not a legal move")
-            self._game.step(action)
+            self._step(action)
             self._let_agent_move()
 
     def view(self) -> dict[str, Any]:
-        """Returns all that the person may see. The whole state is revealed only after the end."""
+        """Returns all that the person may see."""
         with self.lock:
-            state, seat, is_over = self._game.state, self._seat, self._game.seat < 0
-            texts = []
-            if not is_over and self._type.provides_observation_string:
-                texts.append(state.observation_string(seat))
-            if not is_over and self._type.provides_information_state_string:
-                texts.append(state.information_state_string(seat))
             return {
                 "version": self.version,
                 "game": self._spec.name,
-                "seat": seat + 1,
+                "seat": self._seat + 1,
                 "num_seats": self._spec.num_seats,
-                "text": str(state) if is_over else "\n\n".join(dict.fromkeys(texts)),
-                "legal": [
-                    {"action": action, "name": state.action_to_string(seat, action)}
-                    for action in state.legal_actions()
-                ],
-                "returns": returns_of(state) if is_over else None,
+                "text": self._text,
+                "legal": [{"action": action, "name": name} for action, name in self._legal.items()],
+                "returns": self._returns,
+                "is_truncated": self._returns is not None and self._is_truncated,
                 "num_games": self._num_games,
                 "total": self._total,
             }
@@ -107,19 +146,41 @@ class SeatSession(Versioned):
         self._seed = next_seed(~self._seed)
         self._game.reset(self._seed)
         self._frames.forget()
+        self._text = ""
+        self._legal: dict[int, str] = {}
+        self._rewards = np.zeros(self._spec.num_seats)
+        self._returns: list[float] | None = None
+        self._num_steps = 0
+        self._is_truncated = False
         self._let_agent_move()
 
-    def _let_agent_move(self) -> None:
+    def _step(self, action: int) -> None:
         game = self._game
-        while game.seat not in (self._seat, -1):
+        self._rewards += game.step(action) or 0.0
+        self._num_steps += game.has_stepped
+        self._is_truncated |= (self._seat, TRUNCATED) in game.left
+
+    def _let_agent_move(self) -> None:
+        """Plays until the person is to move or the game is over, and notes what the person sees."""
+        game, table = self._game, self._table
+        while game.seat >= 0 and self._num_steps < self._max_steps:
             frame = np.zeros((1, *self._spec.frame_shape), np.float32)
             legal = np.zeros((1, self._spec.num_actions), np.bool_)
             game.observe(frame[0], legal[0])
+            if game.seat == self._seat:
+                self._text = table.movers_text()
+                self._legal = {x: table.action_name(x) for x in np.flatnonzero(legal).tolist()}
+                return
             self._frames.complete(frame[0], game.seat)
-            game.step(int(self._agent.act(frame, legal)[0]))
-        if game.seat < 0:
-            self._num_games += 1
-            self._total += returns_of(game.state)[self._seat]
+            self._step(int(self._agent.act(frame, legal)[0]))
+
+        if game.seat >= 0:
+            self._rewards += game.truncate() or 0.0
+            self._is_truncated = True
+        self._legal = {}
+        self._text, self._returns = table.outcome(self._text, self._rewards.tolist())
+        self._num_games += 1
+        self._total += self._returns[self._seat]
 
 
 def play_in_terminal(
@@ -137,8 +198,9 @@ def play_in_terminal(
             if view["returns"] is None:
                 show("  ".join(f"{action}:{name}" for action, name in moves.items()))
             else:
+                ending = "Stopped at the move limit" if view["is_truncated"] else "Game over"
                 show(
-                    f"Game over. Your return is {view['returns'][view['seat'] - 1]:g}; your total "
+                    f"{ending}. Your return is {view['returns'][view['seat'] - 1]:g}; your total "
                     f"after game {view['num_games']} is {view['total']:g}."
                 )
         try:
