@@ -47,6 +47,8 @@ class Scene:
     is_over: bool = False
     states: list[State] | None = None
     """`[1]` live state for a search with the rules, valid until the next step."""
+    is_truncated: bool = False
+    """Whether a limit ended the episode."""
 
 
 class Stage(Protocol):
@@ -130,9 +132,8 @@ class GymStage:
         self._num_steps += 1
         frame, score, terminated, truncated, info = self._env.step(action)
         is_over = terminated or truncated or self._num_steps == self._limit
-        return replace(
-            self._scene(frame, info, draws=draws or is_over), score=score, is_over=is_over
-        )
+        scene = self._scene(frame, info, draws=draws or is_over)
+        return replace(scene, score=score, is_over=is_over, is_truncated=is_over and not terminated)
 
     def close(self) -> None:
         """Closes the environment."""
@@ -249,6 +250,7 @@ class AtariStage:
             picture=self._picture,
             score=float(step.score[0]),
             is_over=is_over,
+            is_truncated=bool(step.truncated[0]),
         )
 
 
@@ -293,6 +295,7 @@ class ScreenStage:
             picture=self._frame[-1],
             score=float(step.score[0]),
             is_over=is_over,
+            is_truncated=bool(step.truncated[0]),
         )
 
 

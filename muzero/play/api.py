@@ -1,5 +1,6 @@
 """API endpoints of the web UI: their handlers and fields, independent of HTTP."""
 
+import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -43,6 +44,10 @@ def _numbers(name: str, values: Any) -> list[int]:
     return values
 
 
+def _anything(name: str, value: Any) -> Any:
+    return value
+
+
 @dataclass(frozen=True, slots=True)
 class Endpoint:
     """One API endpoint."""
@@ -72,6 +77,39 @@ def _change(
     game.change(version, num_simulations=simulations, **others)
 
 
+_RECORD_FIELDS = ("game", "parameters", "learner_step", "simulations", "person", "moves", "returns")
+"""The fields of a record besides its actions."""
+
+
+def _new_game(
+    session: Session,
+    version: int,
+    *,
+    seed: int | None = None,
+    side: str | None = None,
+    actions: list[int] | None = None,
+    **record: Any,
+) -> None:
+    """Start a game after a list of `moves`, or from a record, in which `moves` are only names."""
+    if actions is None:
+        if record.keys() - {"moves"}:
+            raise RequestError(
+                "bad_value",
+                "a record needs its actions; with hidden information, it has them once the game is "
+                "over",
+            )
+        session.new_game(version, _numbers("moves", record.get("moves", [])), seed, side=side)
+        return
+
+    own = json.loads(json.dumps(session.record()))
+    for name in ("game", "parameters"):
+        if record.get(name, own[name]) != own[name]:
+            raise RequestError(
+                "bad_value", f"the record is of another game: {name} must be {own[name]!r}"
+            )
+    session.new_game(version, actions, seed, side=side, is_record=True)
+
+
 @dataclass(frozen=True, slots=True)
 class Api:
     """The endpoints of one page, served under `/api/`."""
@@ -93,7 +131,13 @@ GAME = Api(
         "lines": Endpoint(compare_lines, ("version", "ply")),
     },
     writes={
-        "new": Endpoint(Session.new_game, ("version",), {"moves": _numbers, "seed": _number}),
+        "new": Endpoint(
+            _new_game,
+            ("version",),
+            {"seed": _number, "side": _word, "actions": _numbers}
+            | dict.fromkeys(_RECORD_FIELDS, _anything),
+        ),
+        "restore": Endpoint(Session.restore, ("version",)),
         "settings": Endpoint(
             _change,
             ("version",),

@@ -62,8 +62,8 @@ class Episode(Versioned):
         self._begin()
 
     def warm_up(self) -> None:
-        """Run one search, so that kernel compilation does not delay the first move."""
-        self._search(self.version)
+        """Compile the search, so that this does not delay the first move."""
+        self.analyst.warm_up(self._input(), self.step, self.num_simulations)
 
     def restart(self, version: int, seed: int | None = None) -> None:
         """Start a new episode with `seed`, or with the next seed if it is None.
@@ -153,6 +153,7 @@ class Episode(Versioned):
                     "is_over": scene.is_over,
                     "steps_per_second": self._stage.steps_per_second,
                 },
+                "is_truncated": scene.is_truncated,
                 "picture": None if isinstance(shown, str) else png_url(shown),
                 "imagined": self._imagined,
                 "text": shown if isinstance(shown, str) else None,
@@ -168,11 +169,14 @@ class Episode(Versioned):
                 "analysis": None if self.analysis is None else self._analysis_json(self.analysis),
             }
 
+    def _input(self) -> AgentInput:
+        scene = self.scene
+        return AgentInput(self._stack.observation, scene.legal[None], scene.states, self._memory)
+
     def _search(self, version: int) -> Analysis:
         with self.lock:
             self.check_version(version)
-            legal = self.scene.legal[None]
-            seen = AgentInput(self._stack.observation, legal, self.scene.states, self._memory)
+            seen = self._input()
             step = self.step
             num_simulations = self.num_simulations
         return self.analyst.analyse(seen, step, num_simulations, lambda: self.version != version)

@@ -19,6 +19,13 @@ class RequestError(ValueError):
         self.code = code
 
 
+def secret_error(subject: str, code: str = "forbidden") -> RequestError:
+    """Return the error for a request whose answer the user may not know yet."""
+    return RequestError(
+        code, f"{subject} would reveal hidden information; it is available when the game is over"
+    )
+
+
 class Versioned:
     """Base class for a game shared by several browser windows and searches.
 

@@ -17,7 +17,7 @@ from muzero.envs.states import State
 from muzero.evaluation.saved_tree import SavedTree
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_UNROLL
-from muzero.play.errors import RequestError
+from muzero.play.errors import RequestError, secret_error
 from muzero.play.position import Position
 from muzero.play.session import Session
 
@@ -31,10 +31,12 @@ def value_of(session: Session, position: Position) -> tuple[float | None, str]:
     """Return the value of a position for player 0, and its source.
 
     The source is `search` (Q-value of the best move), `network`, `result` (the game is over, so the
-    value is 0) or `none`.
+    value is 0), `hidden` (the value would reveal hidden information) or `none`.
     """
     if position.is_over:
         return 0.0, "result"
+    if not session.may_analyse(position):
+        return None, "hidden"
     sign = -1.0 if position.to_play == 1 else 1.0
     if position.analysis is not None:
         return sign * position.analysis.best_value, "search"
@@ -52,11 +54,10 @@ def losses(session: Session) -> list[float | None]:
     found: list[float | None] = []
     for ply, move in enumerate(session.moves):
         before, after = session.positions[ply], session.positions[ply + 1]
-        if before.analysis is None or not (after.analysis or after.is_over):
+        value, source = value_of(session, after)
+        if before.analysis is None or value is None or source == "network":
             found.append(None)
             continue
-        value, _ = value_of(session, after)
-        assert value is not None
         own = value if move.player == 0 else -value
         gained = move.reward + session.analyst.discount * own
         found.append(before.analysis.best_value - gained)
@@ -96,25 +97,34 @@ def imagined_line(
 ) -> list[dict[str, Any]]:
     """Convert a path of tree nodes to steps with predictions and a `_Followed.status`.
 
-    `reward`, `value` (from the search) and `network_value` are from the perspective of the player
-    to move at `position`.
+    `q`, `reward`, `value` (from the search) and `network_value` are from the perspective of the
+    player to move at `position`.
     """
     tree, steps, sign = analysis.tree, [], 1.0
     line = _follow_all(session, position.state, tree, nodes)
     for node, followed in zip(nodes, line, strict=True):
-        step = _node_json(tree, node, followed)
-        step["reward"] *= sign
+        steps.append(_node_json(tree, node, followed) | _for_root(tree, node, sign))
         sign *= float(np.sign(tree.discount[node]))
-        step["value"] *= sign
-        step["network_value"] *= sign
-        steps.append(step)
     return steps
+
+
+def _for_root(tree: SavedTree, node: int, sign: float) -> dict[str, float]:
+    """Return a node's figures for the player at the root. `sign` is -1 if the other one moved."""
+    after = sign * float(np.sign(tree.discount[node]))
+    return {
+        "q": sign * float(tree.q[node]),
+        "reward": sign * float(tree.reward[node]),
+        "value": after * float(tree.value[node]),
+        "network_value": after * float(tree.network_value[node]),
+    }
 
 
 def tree_children(session: Session, version: int, ply: int, node: int) -> dict[str, Any]:
     """Return the children of a node in a position's search tree.
 
-    Raises RequestError if the position was not searched or the node does not exist.
+    Each child's `for_root` has its Q-value, reward and values from the perspective of the player to
+    move at the root. Raises RequestError if the position was not searched or the node does not
+    exist.
     """
     with session.lock:
         session.check_version(version)
@@ -126,9 +136,11 @@ def tree_children(session: Session, version: int, ply: int, node: int) -> dict[s
             raise RequestError("unknown", f"node={node}: the tree has no such node")
         above = _follow_all(session, position.state, tree, tree.path(node))
         state = above[-1].state if above else position.state
+        sign = float(np.sign(tree.discount[tree.path(node)]).prod())
         children = [
             _node_json(tree, child, _follow(session, state, tree, child))
             | {"q": float(tree.q[child]), "num_children": int((tree.parent == child).sum())}
+            | {"for_root": _for_root(tree, child, sign)}
             for child in tree.children(node)
         ]
     return {"ply": ply, "node": node, "children": children}
@@ -171,6 +183,8 @@ def compare_lines(session: Session, version: int, ply: int) -> dict[str, Any]:
         position = session.position_at(ply)
         if position.is_over:
             raise RequestError("game_over", "the game is over at this position")
+        if session.has_secrets:
+            raise secret_error("the comparison with the real game")
         analysis, step = position.analysis, session.step
         moves = session.moves[ply : ply + MAX_UNROLL]
         reached = [after.state for after in session.positions[ply + 1 : ply + 1 + MAX_UNROLL]]
@@ -236,7 +250,7 @@ class _Followed:
     """One of `legal`, `impossible`, `over` or `unknown`.
 
     `impossible` is an illegal move, `over` a move after the end of the game, and `unknown` a move
-    after an illegal move or a chance event.
+    after an illegal move, a chance event, or a move whose result is hidden.
     """
     state: State | None
     """The resulting state: None if unknown, and the terminal state after the end of the game."""
@@ -273,4 +287,5 @@ def _follow(session: Session, state: State | None, tree: SavedTree, node: int) -
     if action not in state.legal_actions():
         return _Followed("impossible", None, label)
     move = session.named(state, session.reader.read(state), action)
-    return _Followed("legal", state.child(action), move.label, move.name, move.cells)
+    after = None if session.has_secrets else state.child(action)
+    return _Followed("legal", after, move.label, move.name, move.cells)

@@ -1,6 +1,7 @@
 """Positions and moves of a game in progress."""
 
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from muzero.envs.display import Board
 from muzero.envs.states import State
@@ -28,6 +29,18 @@ class MadeMove(Move):
     reward: float
     """Reward from the perspective of the player who moved."""
     is_agents: bool
+
+
+class HiddenMove(NamedTuple):
+    """Takes the place of a `MadeMove` that the user may not know."""
+
+    player: int
+    is_agents: bool = True
+    action: None = None
+    name: str = "hidden"
+    label: str = "hidden"
+    cells: tuple[int, ...] = ()
+    reward: None = None
 
 
 @dataclass(slots=True)

@@ -1,24 +1,25 @@
 """A game between the user and an agent: moves, turn order, undo and hints."""
 
 from collections.abc import Sequence
-from dataclasses import asdict
 from typing import Any
 
 import numpy as np
 
 from muzero.config.environments import EnvConfig
 from muzero.envs.display import Board
-from muzero.envs.open_spiel.loading import sample_chance
+from muzero.envs.game import information
 from muzero.envs.open_spiel.returns import returns_of
 from muzero.envs.registry import make_game, make_reader
 from muzero.envs.states import State
-from muzero.evaluation.arena import can_replay
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import Analyst
-from muzero.play.errors import RequestError, Versioned
-from muzero.play.position import MadeMove, Move, Position
+from muzero.play.errors import RequestError, Versioned, secret_error
+from muzero.play.position import HiddenMove, MadeMove, Move, Position
+from muzero.play.referee import Line, Referee
 
-SIDES = ("first", "second", "both", "watch")
+_PERSONS = {"first": (0,), "second": (1,), "both": (0, 1), "watch": ()}
+"""The players that the user moves for, on each side."""
+SIDES = tuple(_PERSONS)
 STRENGTHS: dict[str, float | None] = {"easy": 5.0, "medium": 2.5, "strong": None}
 """Temperature at which the agent samples moves from its policy prior, for each strength.
 
@@ -28,6 +29,9 @@ None means that it runs the full search and plays the best move.
 
 class Session(Versioned):
     """A game in progress, with the agent's analysis of its positions.
+
+    `positions` and `moves` hold everything. In a game with hidden information, show the user only
+    `visible_board`, `visible_move` and `legal_moves`.
 
     Args:
         analyst: Runs the agent's searches.
@@ -58,10 +62,9 @@ class Session(Versioned):
         self.game = make_game(config)
         self.reader = make_reader(self.game)
         self.num_players: int = self.game.num_players()
-        self.has_chance: bool = self.game.max_chance_outcomes() > 0
-        self.positions: list[Position] = []
-        self.moves: list[MadeMove] = []
-        self._rng = np.random.default_rng(seed)
+        self.information = information(self.game)
+        self.referee = Referee(self.game, self.reader, seed)
+        self._abandoned: tuple[Line, str] | None = None
         self._agent_rng = np.random.default_rng([seed, 1])
         self._check_side(side)
         _check_strength(strength)
@@ -70,8 +73,18 @@ class Session(Versioned):
         self.side, self.step, self.num_simulations = side, step, num_simulations
         self.strength = strength
         self.seconds = seconds
-        self._begin([])
+        self._line = self.referee.start([], ())
         self._update_values()
+
+    @property
+    def positions(self) -> list[Position]:
+        """The positions so far, from the first."""
+        return self._line.positions
+
+    @property
+    def moves(self) -> list[MadeMove]:
+        """The moves so far."""
+        return self._line.moves
 
     @property
     def position(self) -> Position:
@@ -83,25 +96,86 @@ class Session(Versioned):
         """Whether the user is to move; False if the game is over."""
         return self._is_persons(self.position.to_play)
 
-    def warm_up(self) -> None:
-        """Run one search, so that kernel compilation does not count against the time limit."""
-        is_timed = self.seconds is not None
-        self.analyst.analyse(
-            self.position.state, self.step, self.num_simulations, is_timed=is_timed
-        )
+    @property
+    def has_secrets(self) -> bool:
+        """Whether the game has hidden information and is not over."""
+        return self.information.has_hidden_information and not self.position.is_over
 
-    def new_game(self, version: int, moves: Sequence[int] = (), seed: int | None = None) -> None:
+    @property
+    def has_move_to_undo(self) -> bool:
+        """Whether the game has a move of the user, or with `both` and `watch` any move."""
+        return self._last_own_ply() is not None
+
+    @property
+    def can_restore(self) -> bool:
+        """Whether there is an abandoned game, and returning to it loses no move of the user."""
+        return self._abandoned is not None and not self.has_move_to_undo
+
+    def visible_board(self, ply: int) -> Board:
+        """Return the board after `ply` moves; if that is the agent's view, the user's last one."""
+        for position in self.positions[ply::-1]:
+            if not self._is_hidden(position.to_play):
+                return position.board
+        return Board("text", "You will see the game when it is your turn.")
+
+    def visible_move(self, ply: int) -> MadeMove | HiddenMove:
+        """Return a move, unless it may be a secret of the agent, such as a card laid face down."""
+        move = self.moves[ply]
+        return HiddenMove(move.player) if self._is_hidden(move.player) else move
+
+    def may_analyse(self, position: Position) -> bool:
+        """Return whether values and searches of a position depend only on what the user sees."""
+        if not self.has_secrets:
+            return True
+        sees_more = (
+            self.config.num_stacked_frames > 1
+            or getattr(self.config, "previous_action", False)
+            or self.analyst.builder.config.search.dynamics == "rules"
+        )
+        return not (sees_more or self._is_hidden(position.to_play))
+
+    def warm_up(self) -> None:
+        """Compile the searches, so that this does not count against the time of a move."""
+        self.analyst.warm_up(self.positions[0].state, self.step, self.num_simulations)
+
+    def new_game(
+        self,
+        version: int,
+        moves: Sequence[int] = (),
+        seed: int | None = None,
+        *,
+        side: str | None = None,
+        is_record: bool = False,
+    ) -> None:
         """Start a new game and play `moves`. Raises RequestError if one of them is illegal.
 
         Args:
             seed: Reseeds the chance events.
+            side: The user's side in the new game; None keeps it.
+            is_record: Whether `moves` are the `actions` of a record, which include the outcomes of
+                chance. They are also read that way if they are not legal otherwise.
         """
+        side = self.side if side is None else side
+        self._check_side(side)
         if seed is not None and seed < 0:
             raise RequestError("bad_value", f"seed={seed}: must be at least 0")
         with self.changing(version):
             if seed is not None:
-                self._rng = np.random.default_rng(seed)
-            self._begin(moves)
+                self.referee.reseed(seed)
+            begin = self.referee.load if is_record else self.referee.start
+            self._replace_game(begin(moves, _PERSONS[side]), side)
+        self._update_values()
+
+    def restore(self, version: int) -> None:
+        """Return to the last abandoned game and its side. Raises RequestError if there is none."""
+        with self.changing(version):
+            if self._abandoned is None or not self.can_restore:
+                raise RequestError(
+                    "nothing_to_undo",
+                    "there is no abandoned game, or you have moved in the new one",
+                )
+            self._line, self.side = self._abandoned
+            self._abandoned = None
         self._update_values()
 
     def change(
@@ -117,7 +191,8 @@ class Session(Versioned):
         """Change the side, strength, checkpoint, simulations or time. None keeps the value.
 
         Nothing changes if a RequestError is raised. Changing the checkpoint discards all earlier
-        analysis. 0 seconds, or a number of simulations alone, removes the time.
+        analysis. 0 seconds, or a number of simulations alone, removes the time. If the game has
+        secrets, another side starts a new game.
         """
         if side is not None:
             self._check_side(side)
@@ -132,11 +207,16 @@ class Session(Versioned):
             self.check_version(version)
         if step is not None:
             self.analyst.check_step(step)  # may take a while
+        if seconds:
+            self.warm_up()
         with self.changing(version):
             if step is not None and step != self.step:
                 self.step = step
-                for position in self.positions:
+                abandoned = self._abandoned[0].positions if self._abandoned else []
+                for position in (*self.positions, *abandoned):
                     position.analysis = position.network_value = None
+            if side is not None and side != self.side and self.has_secrets:
+                self._replace_game(self.referee.start([], ()), side)
             self.side, self.strength = side or self.side, strength or self.strength
             self.num_simulations = num_simulations or self.num_simulations
             if seconds is not None or (num_simulations and self.seconds):
@@ -150,7 +230,7 @@ class Session(Versioned):
             self._check_not_over()
             if not self.is_persons_turn:
                 raise RequestError("wrong_turn", "it is the agent's turn")
-            self._apply(action, is_agents=False)
+            self.referee.play(self._line, action, _PERSONS[self.side])
         self._update_values()
 
     def play_agent(self, version: int) -> Analysis:
@@ -160,15 +240,17 @@ class Session(Versioned):
             self._check_not_over()
             if self.is_persons_turn:
                 raise RequestError("wrong_turn", "it is your turn")
-            temperature, state, step = STRENGTHS[self.strength], self.position.state, self.step
+            temperature, position, step = STRENGTHS[self.strength], self.position, self.step
         if temperature is None:
-            analysis = self.analyse(version)
+            analysis = self._search(version, position)
             action = analysis.best_action
         else:  # not stored as the position's analysis, which must be a full search
-            analysis = self.analyst.analyse(state, step, 1, lambda: self.version != version)
+            analysis = self.analyst.analyse(
+                position.state, step, 1, lambda: self.version != version
+            )
             action = analysis.draw_move(temperature, self._agent_rng)
         with self.changing(version):
-            self._apply(action, is_agents=True)
+            self.referee.play(self._line, action, _PERSONS[self.side])
         self._update_values()
         return analysis
 
@@ -182,6 +264,12 @@ class Session(Versioned):
             position = self.position_at(ply)
             if position.is_over:
                 raise RequestError("game_over", "the game is over at this position")
+            if not self.may_analyse(position):
+                raise secret_error("the search of this position")
+        return self._search(version, position)
+
+    def _search(self, version: int, position: Position) -> Analysis:
+        with self.lock:
             step = self.step
             timed: dict[str, Any] = (
                 {"seconds": self.seconds, "is_timed": True} if self.seconds else {}
@@ -195,28 +283,26 @@ class Session(Versioned):
         )
         with self.lock:
             self.check_version(version)
-            position.analysis = analysis
+            if self.may_analyse(position):
+                position.analysis = analysis
         return analysis
 
     def undo(self, version: int) -> None:
         """Undo up to and including the user's last move, or one move for `both` and `watch`."""
-        if not can_replay(self.game):
-            raise RequestError(
-                "nothing_to_undo",
-                "moves cannot be taken back, because the same seed and moves give different games; "
-                "let the environment take all its randomness from self.np_random",
-            )
+        self.referee.check_replay("nothing_to_undo", "moves cannot be taken back")
         with self.changing(version):
-            kept = len(self.moves) - 1
-            if self.side in ("first", "second"):
-                while kept >= 0 and not self._is_persons(self.positions[kept].to_play):
-                    kept -= 1
-            if kept < 0:
+            kept = self._last_own_ply()
+            if kept is None:
                 raise RequestError("nothing_to_undo", "there is no move of yours to take back")
+            if self.has_secrets:
+                raise secret_error("taking back a move", "nothing_to_undo")
             del self.positions[kept + 1 :], self.moves[kept:]
 
     def record(self) -> dict[str, Any]:
-        """Return the game's name and parameters, its actions (including chance) and its result."""
+        """Return the game's name and parameters, its actions (including chance) and its result.
+
+        While the game has secrets, the actions are None, because they determine all of them.
+        """
         with self.lock:
             state = self.position.state
             return {
@@ -225,15 +311,16 @@ class Session(Versioned):
                 "learner_step": self.step,
                 "simulations": self.num_simulations,
                 "person": self.side,
-                "actions": [int(action) for action in state.history()],
-                "moves": [move.name for move in self.moves],
+                "actions": None if self.has_secrets else [int(x) for x in state.history()],
+                "moves": [self.visible_move(ply).name for ply in range(len(self.moves))],
                 "returns": returns_of(state) if self.position.is_over else None,
             }
 
     def legal_moves(self, position: Position) -> list[Move]:
-        """Return the legal moves of a position; empty if the game is over."""
+        """Return the legal moves of a position; empty if the game is over or they are hidden."""
         state = position.state
-        actions = [] if position.is_over else state.legal_actions()
+        is_empty = position.is_over or self._is_hidden(position.to_play)
+        actions = [] if is_empty else state.legal_actions()
         return [self.named(state, position.board, action) for action in actions]
 
     def named(self, state: State, board: Board, action: int) -> Move:
@@ -259,46 +346,22 @@ class Session(Versioned):
             raise RequestError("game_over", "the game is over")
 
     def _is_persons(self, player: int) -> bool:
-        own = {"first": (0,), "second": (1,), "both": (0, 1), "watch": ()}
-        return player in own[self.side]
+        return player in _PERSONS[self.side]
 
-    def _begin(self, moves: Sequence[int]) -> None:
-        """Start a new game, keeping the old one if a move is illegal."""
-        before = self.positions, self.moves
-        state = self.game.new_initial_state()
-        sample_chance(state, self._rng)
-        self.positions, self.moves = [self._position(state)], []
-        try:
-            for action in moves:
-                self._check_not_over()
-                self._apply(action, is_agents=not self.is_persons_turn)
-        except RequestError:
-            self.positions, self.moves = before
-            raise
+    def _is_hidden(self, player: int) -> bool:
+        """Return whether a player is the user's opponent in a game that still has secrets."""
+        return self.has_secrets and self.side != "watch" and not self._is_persons(player)
 
-    def _apply(self, action: int, *, is_agents: bool) -> None:
-        position = self.position
-        state, player = position.state, position.to_play
-        legal = state.legal_actions()
-        if action not in legal:
-            raise RequestError(
-                "illegal_move",
-                f"action {action} is not legal here; legal actions: {_abbreviated(legal)}",
-            )
-        move = self.named(state, position.board, action)
-        after = state.clone()
-        after.apply_action(action)
-        if after.is_chance_node():
-            sample_chance(after, self._rng)
-        reward = float(returns_of(after)[player] - returns_of(state)[player])
-        self.moves.append(
-            MadeMove(**asdict(move), player=player, reward=reward, is_agents=is_agents)
-        )
-        self.positions.append(self._position(after))
+    def _last_own_ply(self) -> int | None:
+        for ply in reversed(range(len(self.moves))):
+            if self.side == "watch" or self._is_persons(self.moves[ply].player):
+                return ply
+        return None
 
-    def _position(self, state: State) -> Position:
-        to_play = -1 if state.is_terminal() else int(state.current_player())
-        return Position(state, self.reader.read(state), to_play)
+    def _replace_game(self, line: Line, side: str) -> None:
+        if self.has_move_to_undo:
+            self._abandoned = self._line, self.side
+        self._line, self.side = line, side
 
     def _update_values(self) -> None:
         """Compute missing network values of the positions. Skipped if the analyst stays busy."""
@@ -324,9 +387,3 @@ def _check_strength(strength: str) -> None:
         raise RequestError(
             "bad_value", f"strength={strength!r}: must be one of {', '.join(STRENGTHS)}"
         )
-
-
-def _abbreviated(actions: Sequence[int]) -> str:
-    """Format the first few actions of a list."""
-    more = ", ..." if len(actions) > 12 else ""
-    return ", ".join(str(action) for action in actions[:12]) + more

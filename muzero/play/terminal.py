@@ -4,10 +4,11 @@ import json
 from collections.abc import Callable
 
 from muzero.metrics.formatting import format_score
+from muzero.play.ending import move_warning
 from muzero.play.errors import RequestError
 from muzero.play.insight import root_moves
 from muzero.play.session import Session
-from muzero.play.words import headline, named_action
+from muzero.play.words import ending, headline, named_action
 
 HELP = """\
 Enter a move by its name or number (m lists them).
@@ -84,8 +85,19 @@ class Terminal:
             session.change(session.version, side=rest.strip())
             self._draw()
         else:
-            session.play(session.version, self._action(line))
-            self._draw()
+            action = self._action(line)
+            if self._confirms(move_warning(session.position.state, action)):
+                session.play(session.version, action)
+                self._draw()
+
+    def _confirms(self, warning: str | None) -> bool:
+        if warning is None:
+            return True
+        self._show(warning)
+        try:
+            return self._ask("Play it anyway? (y/n)> ").strip().lower() in ("y", "yes")
+        except EOFError:
+            return False
 
     def _action(self, text: str) -> int:
         """Return the legal action named by `text`.
@@ -97,7 +109,12 @@ class Terminal:
 
     def _agent_moves(self) -> None:
         session = self.session
+        position = session.position
         analysis = session.play_agent(session.version)
+        if not session.may_analyse(position):
+            self._show(f"The agent's move: {session.visible_move(-1).name}")
+            self._draw()
+            return
         is_whole = analysis.made == analysis.planned or analysis.proof or session.seconds
         cut = "" if is_whole else f" of {analysis.planned}"
         self._show(
@@ -131,9 +148,9 @@ class Terminal:
 
     def _draw(self) -> None:
         session = self.session
-        self._show("\n" + session.position.board.as_text() + "\n")
+        self._show("\n" + session.visible_board(-1).as_text() + "\n")
         if session.position.is_over:
-            self._show(headline(session))
+            self._show(f"{headline(session)}\n{ending(session)}")
 
 
 def _value(value: float) -> str:

@@ -7,11 +7,10 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.envs.open_spiel.returns import returns_of
 from muzero.evaluation.play_search import MAX_SIMULATIONS
 from muzero.metrics.png import png_url
+from muzero.play.ending import move_warning, winners_cells
 from muzero.play.insight import losses, mark_of, root_moves, value_of
-from muzero.play.position import Position
 from muzero.play.session import SIDES, STRENGTHS, Session
-from muzero.play.winning import winning_cells
-from muzero.play.words import headline, player_names
+from muzero.play.words import ending, headline, player_names
 
 
 def view(session: Session, ply: int | None = None) -> dict[str, Any]:
@@ -24,6 +23,7 @@ def view(session: Session, ply: int | None = None) -> dict[str, Any]:
         shown = session.position_at(ply)
         place = len(session.moves) if ply is None else ply
         newest = session.position
+        board = session.visible_board(place)
         return {
             "version": session.version,
             "game": {
@@ -33,7 +33,7 @@ def view(session: Session, ply: int | None = None) -> dict[str, Any]:
                 "utility": [session.game.min_utility(), session.game.max_utility()],
                 "players": player_names(session),
                 "begins": max(session.positions[0].to_play, 0),
-                "has_chance": session.has_chance,
+                "has_chance": session.information.has_chance,
             },
             "settings": {
                 "side": session.side,
@@ -47,20 +47,28 @@ def view(session: Session, ply: int | None = None) -> dict[str, Any]:
                 "strengths": list(STRENGTHS),
             },
             "headline": headline(session),
+            "ending": ending(session),
             "turn": _turn(session),
+            "can_undo": session.has_move_to_undo,
+            "can_restore": session.can_restore,
+            "has_secrets": session.has_secrets,
             "to_play": newest.to_play,
             "returns": returns_of(newest.state) if newest.is_over else None,
             "shown": place,
             "is_newest": shown is newest,
-            "board": shown.board.as_dict(),
-            "picture": None if shown.board.picture is None else png_url(shown.board.picture),
-            "last_cells": session.moves[place - 1].cells if place else [],
-            "winning_cells": _winning_cells(session, shown),
-            "legal": [asdict(move) for move in session.legal_moves(shown)],
+            "board": board.as_dict(),
+            "picture": None if board.picture is None else png_url(board.picture),
+            "last_cells": session.visible_move(place - 1).cells if place else [],
+            "winning_cells": winners_cells(session) if shown is newest else [],
+            "legal": [
+                asdict(move) | {"warning": move_warning(shown.state, move.action)}
+                for move in session.legal_moves(shown)
+            ],
             "moves": _moves(session),
             "values": _values(session),
             "unsearched": sum(
-                position.analysis is None and not position.is_over for position in session.positions
+                position.analysis is None and not position.is_over and session.may_analyse(position)
+                for position in session.positions
             ),
             "analysis": _analysis(session, place),
         }
@@ -80,17 +88,8 @@ def _turn(session: Session) -> str:
     return "person" if session.is_persons_turn else "agent"
 
 
-def _winning_cells(session: Session, position: Position) -> list[int]:
-    """Return the winning cells if `position` ends the game with a win on the board."""
-    returns = returns_of(position.state) if position.is_over else []
-    last = session.moves[-1].cells if session.moves else []
-    if len(returns) != 2 or returns[0] == returns[1] or not last:
-        return []
-    winner = int(returns[1] > returns[0])
-    return winning_cells(session.game, position.board, winner, last[-1])
-
-
 def _moves(session: Session) -> list[dict[str, Any]]:
+    moves = map(session.visible_move, range(len(session.moves)))
     return [
         {
             "ply": ply,
@@ -103,7 +102,7 @@ def _moves(session: Session) -> list[dict[str, Any]]:
             "loss": loss,
             "mark": mark_of(session, loss),
         }
-        for ply, (move, loss) in enumerate(zip(session.moves, losses(session), strict=True))
+        for ply, (move, loss) in enumerate(zip(moves, losses(session), strict=True))
     ]
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 
 from muzero.envs.open_spiel.returns import returns_of
+from muzero.play.ending import explain_ending, is_truncated
 from muzero.play.errors import RequestError
 from muzero.play.session import Session
 
@@ -33,12 +34,17 @@ def headline(session: Session) -> str:
     return whose + colour
 
 
+def ending(session: Session) -> str | None:
+    """Return the reason and the score of a finished game; None if it is not over."""
+    return explain_ending(session, player_names(session)) if session.position.is_over else None
+
+
 def _outcome(session: Session, names: list[str]) -> str:
     returns = returns_of(session.position.state)
     if session.num_players == 1:
         return f"Game over: {returns[0]:g} points"
     if returns[0] == returns[1]:
-        return "A draw"
+        return "Stopped without a result" if is_truncated(session.position.state) else "A draw"
     winner = int(returns[1] > returns[0])
     if session.side in ("both", "watch"):
         return f"{names[winner].capitalize()} won"

@@ -51,6 +51,20 @@ def make_session(*arguments: str, side: str = "first", num_simulations: int = 12
 TIC_TAC_TOE = ("experiment=tictactoe",)
 CONNECT_FOUR = ("env=connect_four", "network=mlp")
 HEX = ("env=open_spiel", "env.game=hex", "env.parameters.board_size=3", "network=mlp")
+GO = ("env=go", "network=mlp", "env.parameters.board_size=5", "env.parameters.komi=0.5")
+PASS = 25
+DEAD_STONE = [2, 3, 7, 8, 12, 13, 17, 18, 22, 23, PASS, 10]
+"""Moves of `GO`: Black walls off three of five columns, and White places a dead stone there."""
+
+
+def custom(name):
+    """Return the arguments for a game of `tests.own_games.games`."""
+    return (
+        "env=gym",
+        f"env.id=tests.own_games.games:Own{name}-v0",
+        "env.num_players=2",
+        "network=mlp",
+    )
 
 
 def random_game(game, *, seed: int, most: int):

@@ -1,14 +1,25 @@
 """The page in a real browser: mouse, keyboard, phone-sized screens and error handling."""
 
+import re
 import threading
 from contextlib import contextmanager
 from dataclasses import replace
 
+import pyspiel
 import pytest
 
 from muzero.play.web import PlayServer
 from tests.play.browser import Browser, missing
-from tests.play.games import CONNECT_FOUR, HEX, TIC_TAC_TOE, make_session
+from tests.play.games import (
+    CONNECT_FOUR,
+    DEAD_STONE,
+    GO,
+    HEX,
+    PASS,
+    TIC_TAC_TOE,
+    custom,
+    make_session,
+)
 from tests.play.served import serving
 from tests.play.test_episode import Corridor, make_episode
 
@@ -124,11 +135,125 @@ def test_undo_restores_previous_game(browser):
         assert session.side == "first"
 
 
-def test_strength_selector_changes_strength(browser):
+def test_undo_restores_a_custom_game_that_then_continues(browser):
+    with page(browser, *custom("Race"), moves=[1, 1]) as session:
+        history = session.position.state.history()
+        browser.press("n")
+        browser.wait("game.moves.length === 0 && !ui.busy")
+        browser.press("u")
+        browser.wait("game.moves.length === 2 && !ui.busy")
+        for side in ("both", "first"):
+            browser.page.select_option("#side", side)
+            browser.wait(f"game.settings.side === '{side}' && !ui.busy")
+        assert session.position.state.history() == history
+        browser.page.click("#others button")
+        browser.wait("game.moves.length === 4 && !ui.busy")
+
+
+def test_a_double_click_passes_once_and_no_control_moves(browser):
+    def boxes():
+        return [browser.page.locator(x).bounding_box() for x in ("#undo", "#others button")]
+
+    with page(browser, *GO, side="both") as session:
+        before = boxes()
+        browser.page.hover("#others button")
+        for count in (1, 2):  # the second half of the double click follows the server's answer
+            browser.page.mouse.down(click_count=count)
+            browser.page.mouse.up(click_count=count)
+            browser.wait("game.moves.length > 0 && !ui.busy")
+        assert [move.action for move in session.moves] == [PASS]
+        browser.page.click("#others button")
+        browser.wait("game.turn === 'over' && !ui.busy")
+        assert "plus 0.5 komi: white by 0.5" in browser.text("#note")
+        assert boxes() == before
+
+
+def test_a_pass_that_would_lose_needs_a_confirmation(browser):
+    with page(browser, *GO, side="both", moves=DEAD_STONE) as session:
+        browser.page.dblclick("#others button")
+        assert "Capture dead stones" in browser.text("#warning-text")
+        browser.press("Enter")
+        assert not browser.page.is_visible("#warning-text")
+        assert len(session.moves) == len(DEAD_STONE)
+        browser.page.click("#others button")
+        browser.page.click("#anyway")
+        browser.wait(f"game.moves.length === {len(DEAD_STONE) + 1}")
+
+
+def test_chess_marks_captures_offers_the_queen_first_and_follows_the_moves(browser):
+    def cell(square):
+        return f"[aria-label^='{square}:']"
+
+    def captures(square):
+        browser.page.click(cell(square))
+        return browser.value(
+            "[...document.querySelectorAll('.capture')].map((x) => x.parentNode.ariaLabel[0])"
+        )
+
+    line = (
+        "a4 h6 a5 h5 a6 h4 axb7 h3 e3 Nf6 e4 Ng8 Nc3 Nf6 Nb5 Ng8 Na3 Nf6 Nc4 Ng8 Ne3 Nf6 Nf5 Ng8 "
+        "Ng3 Nf6 N3e2 Ng8 Nf4 Nf6 e5 d5"
+    )
+    state = pyspiel.load_game("chess").new_initial_state()
+    for name in line.split():
+        state.apply_action(state.parse_move_to_action(name))
+    with page(browser, "env=chess", "network=mlp", side="both", moves=state.history()):
+        last, frame = (browser.page.locator(x).last.bounding_box() for x in ("#moves li", "#moves"))
+        assert browser.value("document.getElementById('moves').scrollTop") > 0
+        assert last["y"] + last["height"] <= frame["y"] + frame["height"] + 1
+        assert browser.texts("#moves li")[-1] == "32.d5"
+        assert captures("e5") == ["d", "f"]  # d6 is en passant
+        assert captures("b7") == ["a", "c"]
+        browser.page.click(cell("a8"))
+        assert [name[5] for name in browser.texts("#choices button")] == list("QRBN")
+
+
+def test_a_note_is_shown_while_the_timed_search_is_compiled(browser):
+    with page(browser, *TIC_TAC_TOE, address="#analysis") as session:
+        is_compiled = threading.Event()
+        session.analyst.warm_up = lambda *_: is_compiled.wait(60)
+        browser.page.fill("#seconds", "2")
+        browser.press("Enter")
+        assert browser.text("#note").startswith("Preparing the search")
+        assert session.seconds is None
+        is_compiled.set()
+        browser.wait("game.settings.seconds === 2 && !ui.busy")
+
+
+def test_a_move_has_the_same_value_in_the_table_the_line_and_the_tree(browser):
+    with page(browser, *TIC_TAC_TOE, side="both", moves=[4], address="#analysis",
+              num_simulations=60) as session:  # fmt: skip
+        session.change(session.version, step=5)  # the untrained network's values are all 0
+        browser.page.reload()
+        browser.wait(READY)
+        browser.press("h")
+        browser.wait("game.analysis && !ui.busy")
+        browser.page.hover("#roots tbody tr")
+        line = browser.texts("#line tbody td:nth-child(2)")
+        assert browser.texts("#roots tbody td:nth-child(4)")[0] == line[0] != "0.00"
+        assert f"The best move has q {line[0]}" in browser.text("#search-text")
+        node = browser.page.locator("#tree > details")
+        for step, q in zip(browser.value("game.analysis.moves[0].line")[:2], line[:2], strict=True):
+            node.locator("> summary").click()
+            node = node.locator("> details, > .leaf", has_text=re.compile(f"^{step['label']}:"))
+            assert node.text_content().startswith(
+                f"{step['label']}: {step['visits']} visits, q {q}"
+            )
+        assert browser.text("#tree-of") == "from O's side"
+
+
+def test_shortcuts_work_after_choosing_a_strength(browser):
     with page(browser, *TIC_TAC_TOE) as session:
         browser.page.click("#strengths label:has-text('Easy')")
         browser.wait("game.settings.strength === 'easy' && !ui.busy")
-        assert session.strength == "easy"
+        browser.press("ArrowRight", "Enter")
+        browser.wait("game.moves.length === 2 && !ui.busy")
+        assert (session.strength, session.moves[0].action) == ("easy", 1)
+        browser.page.focus("#strengths input:checked")  # as with the Tab key
+        browser.press("ArrowRight")
+        browser.wait("game.settings.strength === 'medium' && !ui.busy")
+        browser.press("u")
+        browser.wait("game.moves.length === 0")
 
 
 def test_analysis_switch_shows_panels_and_persists(browser):

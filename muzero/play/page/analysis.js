@@ -2,8 +2,10 @@
 "use strict";
 const OVERLAYS = ["none", "prior", "visits", "q"];
 const REMARKS = {legal: "", impossible: " (illegal)", over: " (after the end)", unknown: " (unverified)"};
-const plies = (n) => n === 1 ? "1 move" : n + " moves";
+const SOURCES = {search: "q of the best move", network: "network value", result: "result"};
 const seenBy = (player) => game.game.num_players > 1 ? `, from ${game.game.players[player]}'s side` : "";
+const SECRET = "This would reveal hidden information. It is shown when the game is over.";
+const canAnalyse = () => game.values[game.shown].source !== "hidden";
 
 const numbered = (k, step) => [make("span", {class: "faint"}, `${k + 1}. `), step.label + REMARKS[step.status || "legal"]];
 
@@ -36,7 +38,7 @@ function drawValues() {
   values.forEach((v, k) => {
     if (!points[k]) return;
     const point = draw(chart.svg, "circle", {cx: points[k][0], cy: points[k][1], r: 4, class: `point ${v.source}` + (k === game.shown ? " on" : "")});
-    draw(point, "title", {}, `after ${plies(k)}: ${signed(v.value)} (${v.source})`);
+    draw(point, "title", {}, `after ${plies(k)}: ${signed(v.value)} (${SOURCES[v.source]}${seenBy(0)})`);
     point.addEventListener("click", () => browse(k));
     const mark = k ? game.moves[k - 1].mark : "";
     if (mark) { const [x, y] = points[k]; draw(chart.svg, "path", {d: `M${x} ${y - 8}l-5 -9h10z`, class: "flag " + mark}); }
@@ -50,15 +52,15 @@ function bounds(values) {
 
 function drawSearch() {
   const analysis = game.analysis, body = $("roots").tBodies[0];
-  $("search-title").textContent = "Search after " + plies(game.shown);
+  $("search-title").textContent = "Search after " + plies(game.shown) + (analysis ? seenBy(analysis.to_play) : "");
   body.replaceChildren();
   if (!analysis) {
-    $("search-text").textContent = game.turn === "over" && game.is_newest ? "The game is over here." : "Not searched yet. Use Hint for this position or “Search all positions” for the whole game.";
+    $("search-text").textContent = game.turn === "over" && game.is_newest ? "The game is over here." : !canAnalyse() ? SECRET : "Not searched yet. Use Hint for this position or “Search all positions” for the whole game.";
     fillLine(null);
     return;
   }
   const cut = analysis.made < analysis.planned ? ` of ${analysis.planned} (${analysis.is_proved ? "proved" : "stopped early"})` : "";
-  $("search-text").textContent = `Value ${signed(analysis.value)}, network value ${signed(analysis.network_value)}${seenBy(analysis.to_play)}; ${analysis.made}${cut} simulations with the weights of step ${analysis.step}, mean depth ${analysis.depth.toFixed(1)}.`;
+  $("search-text").textContent = `The best move has q ${signed(analysis.best_value)}. The mean over all moves that were tried is ${signed(analysis.value)}, and the network alone estimates ${signed(analysis.network_value)}. ${analysis.made}${cut} simulations with the weights of step ${analysis.step}, mean depth ${analysis.depth.toFixed(1)}.`;
   for (const move of analysis.moves) {
     const first = move.line && move.line[0];
     const row = make("tr", {class: "pick", tabindex: "0", "data-action": move.action, "aria-label": `${move.label}: prior ${share(move.prior)}, ${move.visits} visits, q ${move.visits ? signed(move.q) : "unknown"}`},
@@ -82,7 +84,7 @@ function fillLine(move, draws = true) {
   const line = move && move.line ? move.line : [];
   $("line-title").textContent = move ? `Line after ${move.label}${seenBy(game.analysis.to_play)}` : "Line";
   $("line").tBodies[0].replaceChildren(...line.map((step, k) => make("tr", {},
-    make("td", {class: step.status === "legal" ? "" : "fair"}, ...numbered(k, step)), make("td", {}, signed(step.reward)), make("td", {}, signed(step.value)),
+    make("td", {class: step.status === "legal" ? "" : "fair"}, ...numbered(k, step)), make("td", {}, signed(step.q)), make("td", {}, signed(step.reward)),
     make("td", {}, signed(step.network_value)), make("td", {}, String(step.visits)), make("td", {}, share(step.prior)))));
   if (draws) { ui.line = line.length ? line : null; drawBoard(); }
 }
@@ -97,12 +99,12 @@ async function loadLines() {
   }
   const over = game.turn === "over" && ply === game.moves.length;
   let lines = {imagined: [], played: [], to_play: 0, ply};
-  if (!over) {
+  if (!over && !game.has_secrets) {
     try { lines = await ask("lines", null, `?version=${game.version}&ply=${ply}`); }
     catch (error) { if (error.code !== "stale") $("lines-text").textContent = error.message; return; }
   }
   if (asked !== linesAsked) return;
-  $("lines-text").textContent = `From the position after ${plies(ply)}${seenBy(lines.to_play)}. Drift is the value that the model predicts open-loop minus the network's value of the real position.`;
+  $("lines-text").textContent = game.has_secrets ? SECRET : `From the position after ${plies(ply)}${seenBy(lines.to_play)}. The model predicts each reward and value without seeing the positions. The real reward comes from the rules, and the real value is the network's value of the real position. Drift is the model's value minus the real one.`;
   fillCompared($("imagined").tBodies[0], lines.imagined);
   fillCompared($("played").tBodies[0], lines.played);
   drawDrift(lines);
@@ -110,9 +112,9 @@ async function loadLines() {
 function fillCompared(body, steps) {
   body.replaceChildren(...steps.map((step, k) => make("tr", {},
     make("td", {class: (step.status || "legal") === "legal" ? "" : "fair"}, ...numbered(k, step)),
-    make("td", {}, signed(step.reward) + (step.real_reward === null || step.real_reward === undefined ? "" : " / " + signed(step.real_reward))),
+    make("td", {}, signed(step.reward)), make("td", {}, signed(step.real_reward)),
     make("td", {}, signed(step.network_value)), make("td", {}, signed(step.real_value)), make("td", {class: Math.abs(step.drift || 0) > 0.5 ? "bad" : ""}, signed(step.drift)))));
-  if (!steps.length) body.append(make("tr", {}, make("td", {colspan: "5", class: "faint"}, "nothing yet")));
+  if (!steps.length) body.append(make("tr", {}, make("td", {colspan: "6", class: "faint"}, "nothing yet")));
 }
 function drawDrift(lines) {
   const steps = lines.played.length >= Math.min(lines.imagined.length, 3) ? lines.played : lines.imagined;
@@ -129,8 +131,9 @@ function drawDrift(lines) {
 function drawTree() {
   const place = $("tree");
   place.replaceChildren();
+  $("tree-of").textContent = game.analysis ? seenBy(game.analysis.to_play).slice(2) : "";
   if (!game.analysis) { place.append(make("p", {class: "faint"}, "Not searched yet.")); return; }
-  const {version, shown} = game, top = make("details", {}, make("summary", {}, `Root: ${game.analysis.made + 1} visits, value ${signed(game.analysis.value)}, ${game.analysis.num_nodes} nodes`));
+  const {version, shown} = game, top = make("details", {}, make("summary", {}, `Root: ${game.analysis.made + 1} visits, ${game.analysis.num_nodes} nodes`));
   lazily(top, version, shown, 0);
   place.append(top);
 }
@@ -142,7 +145,8 @@ function lazily(details, version, ply, node) {
     try {
       const answer = await ask("tree", null, `?version=${version}&ply=${ply}&node=${node}`);
       for (const child of answer.children) {
-        const text = `${child.label}${REMARKS[child.status]}: ${child.visits} visits, q ${signed(child.q)}, prior ${share(child.prior)}, reward ${signed(child.reward)}, value ${signed(child.value)}, network ${signed(child.network_value)}`;
+        const {q, reward, network_value: network} = child.for_root;
+        const text = `${child.label}${REMARKS[child.status]}: ${child.visits} visits, q ${signed(q)}, prior ${share(child.prior)}, reward ${signed(reward)}, network ${signed(network)}`;
         if (!child.num_children) { details.append(make("div", {class: "leaf"}, text)); continue; }
         const below = make("details", {}, make("summary", {}, text));
         lazily(below, version, ply, child.node);
@@ -155,7 +159,7 @@ function review() {
   const kept = game.is_newest ? null : game.shown;
   return busily(async () => {
     for (let ply = game.values.length - 1; ply >= 0; ply--) {
-      if (game.values[ply].source === "search" || game.values[ply].source === "result") continue;
+      if (["search", "result", "hidden"].includes(game.values[ply].source)) continue;
       say("Searching the position after " + plies(ply));
       const view = await ask("analyse", {version: game.version, ply});
       game.values = view.values;

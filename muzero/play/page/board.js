@@ -1,6 +1,7 @@
 /* The board: rendering, and input by mouse, touch and keyboard. */
 "use strict";
 const CHESS = {k: "♚", q: "♛", r: "♜", b: "♝", n: "♞", p: "♟\uFE0E"};  // U+FE0E selects the text glyph, not the emoji
+const MAX_BUTTONS = 8;
 
 /* A person who plays Black, which is OpenSpiel's first player, sees a chess board from that side. */
 const isFlipped = (board) => board.style === "chess" && game.settings.side === "first";
@@ -20,9 +21,11 @@ function geometry(board) {
 function drawBoard() {
   const board = game.board, place = $("board");
   const hadFocus = place.contains(document.activeElement);
-  place.replaceChildren();
   fillList();
   drawDiscCount(board);
+  // An image keeps its size while the next one loads, whereas a new element would have none.
+  if (game.picture && place.firstChild?.matches("img")) { place.firstChild.src = game.picture; return; }
+  place.replaceChildren();
   if (game.picture) { place.append(make("img", {alt: "Position", src: game.picture})); return; }
   if (!board.cells.length) { place.append(make("pre", {"aria-label": "Position", tabindex: "0"}, board.text)); return; }
   const size = geometry(board), count = board.rows * board.columns;
@@ -33,13 +36,15 @@ function drawBoard() {
   if (board.style === "stones") drawLines(svg, board, size, area);
   drawAxes(svg, board, size);
   if (board.style === "hex") drawEdges(svg, board, size);
+  const next = canPlay() ? continuations() : [], step = ui.picked.length;
+  const targets = new Set(next.map((move) => move.cells[step])), captures = new Set(next.filter(capturesNext).map((move) => move.cells[step]));
   const legal = new Set(canPlay() ? starts() : []);
   const overlay = overlayNumbers(), landing = landings(), hinted = hintedCells();
   for (let row = 0; row < board.rows; row++) {
     const group = draw(svg, "g", {role: "row"});
     for (let column = 0; column < board.columns; column++) {
       const i = row * board.columns + column;
-      drawCell(group, size, i, {isLegal: legal.has(board.style === "drop" ? column : i), isLanding: landing.has(i), isHinted: hinted.has(i), number: overlay.get(i)});
+      drawCell(group, size, i, {isLegal: legal.has(board.style === "drop" ? column : i), isTarget: targets.has(i), isCapture: captures.has(i), isLanding: landing.has(i), isHinted: hinted.has(i), number: overlay.get(i)});
     }
   }
   drawLineSteps(svg, size);
@@ -88,10 +93,10 @@ function pieceName([token, owner]) {
   const name = owner === null ? "" : game.game.players[owner];
   return ["chess", "planes"].includes(game.board.style) || !name ? `${name} ${token}`.trim() : name;
 }
-function drawCell(parent, size, i, {isLegal, isLanding, isHinted, number}) {
+function drawCell(parent, size, i, {isLegal, isTarget, isCapture, isLanding, isHinted, number}) {
   const board = game.board, [x, y] = size.at(i), piece = board.cells[i], style = board.style, isWinner = game.winning_cells.includes(i);
   const isLast = game.last_cells.includes(i);
-  const description = [piece ? pieceName(piece) : "empty", isWinner && "part of the win", isLast && "last move", isLegal && "can be played", isHinted && "hint", number && `${ui.overlay} ${number.text}`];
+  const description = [piece ? pieceName(piece) : "empty", isWinner && "part of the win", isLast && "last move", isLegal && "can be played", isCapture && "capture", isHinted && "hint", number && `${ui.overlay} ${number.text}`];
   const cell = draw(parent, "g", {role: "gridcell", class: "cell" + (isLegal ? " legal" : "") + (isWinner ? " winner" : ""), tabindex: i === ui.cursor ? "0" : "-1", "data-cell": i, "aria-label": `${cellName(i)}: ${description.filter(Boolean).join(", ")}`});
   const square = {x: x - 50, y: y - 50, width: 100, height: 100};
   if (style === "hex") draw(cell, "polygon", {points: hexPoints(x, y, 57), class: "base"});
@@ -106,8 +111,9 @@ function drawCell(parent, size, i, {isLegal, isLanding, isHinted, number}) {
     const down = piece ? 31 : 0;
     draw(cell, "rect", {x: x - 38, y: y - 17 + down, width: 76, height: 34, rx: 8, class: "tag", "fill-opacity": 0.85});
     draw(cell, "text", {x, y: y + down, class: "number"}, number.text);
-  } else if (isLegal && !piece && (ui.picked.length || style === "discs")) draw(cell, "circle", {cx: x, cy: y, r: 12, class: "dot"});
-  else if (isLegal && style === "planes" && ui.picked.length) draw(cell, "circle", {cx: x - 34, cy: y - 34, r: 9, class: "dot"});
+  } else if (isTarget && !isCapture && !piece && (ui.picked.length || style === "discs")) draw(cell, "circle", {cx: x, cy: y, r: 12, class: "dot"});
+  else if (isTarget && !isCapture && ui.picked.length) draw(cell, "circle", {cx: x - 34, cy: y - 34, r: 9, class: "dot"});
+  if (isCapture) draw(cell, "circle", {cx: x, cy: y, r: 45, class: "capture"});
   if (isWinner) for (const name of ["wonrim", "won"]) draw(cell, "circle", {cx: x, cy: y, r: 36, class: name});
   else if (isLast && piece && style !== "chess" && !isWord(piece) && !(style === "planes" && piece[0].length > 1)) draw(cell, "circle", {cx: x, cy: y, r: 10, class: "lastdot"});
   if (isHinted) draw(cell, "circle", {cx: x, cy: y, r: 40, class: "hint"});
@@ -148,11 +154,17 @@ function drawLineSteps(svg, size) {
     draw(svg, "text", {x: x + 30, y: y - 29, class: "steptext"}, String(k + 1));
   });
 }
+/* The moves that begin with the picked cells, and need another click. */
+const continuations = () => game.legal.filter((move) => move.cells.length > ui.picked.length && ui.picked.every((cell, k) => move.cells[k] === cell));
+/* Whether the next click of a move takes the opponent's piece. En passant, only the notation shows it. */
+function capturesNext(move) {
+  const piece = game.board.cells[move.cells[ui.picked.length]];
+  return ui.picked.length > 0 && (piece?.[1] === 1 - game.to_play || (game.board.style === "chess" && move.name.includes("x")));
+}
 /* Cells that can be clicked next; columns in games where pieces drop. */
 function starts() {
   const n = ui.picked.length, drops = game.board.style === "drop";
-  const fits = game.legal.filter((move) => move.cells.length > n && ui.picked.every((cell, k) => move.cells[k] === cell));
-  const cells = fits.map((move) => drops ? move.cells[n] % game.board.columns : move.cells[n]);
+  const cells = continuations().map((move) => drops ? move.cells[n] % game.board.columns : move.cells[n]);
   return n ? cells.concat(game.legal.filter((move) => move.cells.length).map((move) => move.cells[0])) : cells;
 }
 const landings = () => new Set(canPlay() && game.game.num_players > 1 && game.board.style !== "chess" ? game.legal.filter((move) => move.cells.length === 1).map((move) => move.cells[0]) : []);
@@ -170,7 +182,9 @@ function choose(cell) {
   say("From " + path.map(cellName).join(" to ") + (path.length > 1 ? ": choose the next cell." : ": choose a destination."));
 }
 function offer(moves) {
-  $("choices").replaceChildren(...moves.map((move) => make("button", {type: "button", onclick: () => { $("choice-dialog").close(); play(move.action); }}, move.label)));
+  const rank = (move) => ["=Q", "=R", "=B", "=N", ""].findIndex((promotion) => move.label.includes(promotion));
+  spendClick();
+  $("choices").replaceChildren(...moves.toSorted((a, b) => rank(a) - rank(b)).map((move) => make("button", {type: "button", onclick: () => { $("choice-dialog").close(); play(move.action); }}, move.label)));
   $("choice-dialog").showModal();
 }
 /* Moves without a cell (a pass, the directions of 2048) get buttons, or a list if there are many. */
@@ -178,8 +192,14 @@ function fillList() {
   const list = $("list"), kept = list.value, apart = canPlay() ? game.legal.filter((move) => !move.cells.length) : [];
   list.replaceChildren(...game.legal.map((move) => make("option", {value: move.action}, move.label)));
   if (game.legal.some((move) => String(move.action) === kept)) list.value = kept;
-  const areFew = apart.length <= 8;
-  $("others").replaceChildren(...(areFew ? apart : []).map((move) => make("button", {type: "button", onclick: () => play(move.action)}, capital(move.label))));
+  if (canPlay()) {
+    // Buttons stay, disabled, while their moves are illegal, so that no other takes their place.
+    const known = new Map([...ui.apart, ...apart].map((move) => [move.action, move]));
+    ui.apart = known.size <= MAX_BUTTONS ? [...known.values()].sort((a, b) => a.action - b.action) : apart;
+  }
+  const areFew = ui.apart.length <= MAX_BUTTONS;
+  $("others").replaceChildren(...(areFew ? ui.apart : []).map(({action, label}) =>
+    make("button", {type: "button", disabled: !apart.some((move) => move.action === action), onclick: () => play(action)}, capital(label))));
   $("list-form").classList.toggle("deep", areFew);
 }
 function focusCell() {

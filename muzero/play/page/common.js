@@ -23,6 +23,7 @@ function draw(parent, name, attributes = {}, text = null) {
 const signed = (x) => x === null || x === undefined ? "–" : Math.abs(x) < 0.005 ? "0.00" : (x < 0 ? "−" : "+") + Math.abs(x).toFixed(2);
 const share = (x) => (100 * x).toFixed(x < 0.1 ? 1 : 0) + "%";
 const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+const plies = (n) => n === 1 ? "1 move" : n + " moves";
 
 function say(text, isError = false) {
   $("note").textContent = text;
@@ -46,6 +47,32 @@ function fillSettings(settings) {
   fillSelect($("step"), settings.steps.map((step) => [String(step), "step " + step]), String(settings.step));
   if (document.activeElement !== $("simulations")) $("simulations").value = settings.simulations;
   $("simulations").max = settings.max_simulations;
+}
+
+/* The rest of a double click is dropped once it has made a move or opened a dialog. Otherwise it
+   would act on the next position, or on whatever has appeared under the pointer. */
+let isClickSpent = false;
+const spendClick = () => { isClickSpent = true; };
+for (const name of ["mousedown", "click"]) {
+  document.addEventListener(name, (event) => {
+    if (event.detail < 2) isClickSpent = false;
+    else if (isClickSpent) { event.preventDefault(); event.stopPropagation(); }
+  }, true);
+}
+
+/* A control that was set with the pointer gives up the focus, so that the arrows do not change it again. */
+let usesPointer = false;
+document.addEventListener("pointerdown", () => { usesPointer = true; }, true);
+document.addEventListener("keydown", () => { usesPointer = false; }, true);
+for (const [name, controls] of [["click", "input[type=radio]"], ["change", "select:not(#list), input[type=number]"]]) {
+  document.addEventListener(name, (event) => { if (usesPointer && event.target.matches(controls)) event.target.blur(); });
+}
+/* Whether a key belongs to the browser or the focused control. Only the list of moves needs letters. */
+function isForControl({target, key, ctrlKey, metaKey, altKey}) {
+  if (ctrlKey || metaKey || altKey) return true;
+  if (target.matches("#list")) return key !== "Escape";
+  if (target.matches("input[type=radio]")) return key.startsWith("Arrow");
+  return target.matches("select, input[type=number]") && /^(Arrow|\d$)/.test(key);
 }
 
 /* The analysis switch is stored in localStorage. Adding #analysis to the URL turns it on. */

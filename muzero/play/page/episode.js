@@ -44,7 +44,7 @@ function show(view) {
   const score = scores.map(rounded).join(" : ");
   // Update only when the status changes; announcing every move would flood a screen reader.
   const headline = isOver ? `Episode over: ${score} points` : count ? "The agent is playing" : "Ready";
-  if ($("headline").textContent !== headline) { $("headline").textContent = headline; say(isOver ? `After ${count} moves.` : count ? "" : "Press Play to start."); }
+  if ($("headline").textContent !== headline) { $("headline").textContent = headline; say(isOver ? `${view.is_truncated ? "A limit stopped it" : "It ended"} after ${plies(count)}.` : count ? "" : "Press Play to start."); }
   $("picture").hidden = view.picture === null;
   if (view.picture !== null) $("picture").src = view.picture;
   $("model").hidden = view.imagined === null;
@@ -86,9 +86,9 @@ $("speed").addEventListener("change", goOn);
 $("step").addEventListener("change", () => busily("settings", {step: Number($("step").value)}));
 $("simulations").addEventListener("change", () => busily("settings", {simulations: Number($("simulations").value)}));
 document.addEventListener("keydown", (event) => {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("select, input[type=number]")) return;
+  if (isForControl(event)) return;
   const id = {p: "play", a: "agent", n: "new", l: "switch"}[event.key];
-  if (id) $(id).click();
+  if (id) { event.preventDefault(); $(id).click(); }
 });
 keepSwitch(() => { if (episode) show(episode); });
 load();

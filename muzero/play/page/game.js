@@ -1,6 +1,6 @@
 /* The game page: turn handling, buttons and keyboard shortcuts. */
 "use strict";
-const ui = {wantsLines: false, overlay: "visits", cursor: 0, picked: [], line: null, busy: false, hinted: -1, left: null};
+const ui = {wantsLines: false, overlay: "visits", cursor: 0, picked: [], line: null, busy: false, hinted: -1, apart: []};
 const COLOURS = ["black", "white", "yellow", "red"];
 let game = null, failed = -1, reading = Promise.resolve();
 
@@ -39,7 +39,7 @@ async function goOn() {
   let fine = true;
   const going = game.turn !== "over" && game.is_newest;
   if (isWatched && !going && player.isPlaying) player.set(false);
-  if (going && shows() && $("always").checked && !game.analysis) fine = await act("analyse", {}, "Searching …");
+  if (going && shows() && $("always").checked && !game.analysis && canAnalyse()) fine = await act("analyse", {}, "Searching …");
   else if (going && game.turn === "agent" && !isWatched) fine = await act("agent", {}, "The agent is thinking …");
   else if (going && isWatched && player.isPlaying) { if (player.isTime(goOn)) fine = await act("agent"); }
   else if (ui.wantsLines && shows()) { ui.wantsLines = false; reading = loadLines(); }
@@ -64,18 +64,25 @@ function drawHeadline() {
   $("chip").hidden = !game.is_newest || !COLOURS.includes(turn);
   const last = game.moves.at(-1), side = game.settings.side;
   if (!game.is_newest) say("This is an earlier position. Press Esc to return to the game.");
+  else if (game.ending) { say(game.ending); $("note").className = "ending"; }
   else if (!last) say(game.turn === "person" && game.legal.some((move) => move.cells.length) ? "Choose a move on the board." : "");
+  else if (last.action === null) say("The agent has moved. This game has hidden information, so its moves are listed at the end.");
   else say(`${side === "both" || side === "watch" ? capital(game.game.players[last.player]) || "The agent" : last.by_agent ? "The agent" : "You"} played ${last.label}.`);
 }
 function drawMoves() {
-  const deep = shows();
-  $("moves").replaceChildren(...game.moves.map((move) => {
+  const deep = shows(), list = $("moves"), hadFocus = list.contains(document.activeElement);
+  list.replaceChildren(...game.moves.map((move) => {
     const mark = deep ? move.mark : "", who = game.game.players[move.player];
-    return make("li", {}, make("button", {type: "button", class: mark === "blunder" ? "bad" : mark ? "fair" : "", "aria-current": move.ply + 1 === game.shown ? "step" : null, "aria-pressed": String(move.ply + 1 === game.shown),
+    return make("li", {}, make("span", {class: "faint", "aria-hidden": "true"}, `${move.ply + 1}.`), make("button", {type: "button", class: mark === "blunder" ? "bad" : mark ? "fair" : "", "aria-current": move.ply + 1 === game.shown ? "step" : null, "aria-pressed": String(move.ply + 1 === game.shown),
       "aria-label": `move ${move.ply + 1}${who && ", " + who}: ${move.label}${mark && ", " + mark}`, title: deep && move.loss !== null ? "value lost: " + signed(move.loss) : null, onclick: () => browse(move.ply + 1)},
-      COLOURS.includes(who) ? make("span", {class: "chip little " + who}) : make("span", {class: "faint"}, `${move.ply + 1}. `), `${move.label}${mark === "blunder" ? " ??" : mark ? " ?" : ""}`));
+      COLOURS.includes(who) ? make("span", {class: "chip little " + who}) : "", `${move.label}${mark === "blunder" ? " ??" : mark ? " ?" : ""}`));
   }));
   $("no-moves").hidden = game.moves.length > 0;
+  const current = list.children[Math.max(game.shown - 1, 0)];
+  if (!current) return;
+  // `scrollIntoView` would also scroll the page away from the board.
+  list.scrollTop = Math.min(Math.max(list.scrollTop, current.offsetTop + current.offsetHeight - list.clientHeight), current.offsetTop);
+  if (hadFocus) current.lastChild.focus({preventScroll: true});
 }
 function drawSettings() {
   const {settings, game: {players, begins, num_players}} = game, [first, second] = begins ? ["second", "first"] : ["first", "second"];
@@ -92,12 +99,10 @@ function drawSettings() {
   $("watching").hidden = settings.side !== "watch";
 }
 const canPlay = () => game.is_newest && game.turn === "person";
-/* The user cannot undo the agent's opening move. */
-const canUndo = () => game.moves.some((move) => !move.by_agent) || (game.moves.length > 0 && ["both", "watch"].includes(game.settings.side));
 function setButtons() {
   if (!game) return;
   const old = !game.is_newest, over = game.turn === "over" && !old;
-  $("undo").disabled = ui.busy || old || !(canUndo() || ui.left);
+  $("undo").disabled = ui.busy || old || !(game.can_undo || game.can_restore);
   $("hint").disabled = ui.busy || over || (!old && game.turn === "agent");
   $("agent").disabled = ui.busy || old || game.turn !== "agent";
   $("agent").hidden = game.settings.side !== "watch" && failed !== game.version;
@@ -109,32 +114,24 @@ function setButtons() {
   for (const button of document.querySelectorAll("[data-overlay]")) button.setAttribute("aria-pressed", String(button.dataset.overlay === ui.overlay));
 }
 
-function play(action) { return act("move", {action}); }
+function play(action) {
+  const {label, warning} = game.legal.find((move) => move.action === action), version = game.version;
+  // With one player, quick clicks on one button are meant as several moves.
+  if (game.game.num_players > 1) spendClick();
+  if (!warning) return act("move", {action});
+  $("warning-text").textContent = warning;
+  $("anyway").textContent = capital(label) + " anyway";
+  $("anyway").onclick = () => { spendClick(); act("move", {action, version}); };
+  $("warning-dialog").showModal();
+}
 async function browse(ply) {
   if (ply >= 0 && ply <= game.moves.length) await busily(() => load(ply === game.moves.length ? null : ply));
 }
-/* Undo at the start of a new game restores the previous one, unless the game has chance events. */
-function newGame(side = null) {
-  const left = canUndo() && !game.game.has_chance ? {moves: game.moves.map((move) => move.action), side: game.settings.side} : ui.left;
-  return busily(async () => {
-    if (side) show(await ask("settings", {version: game.version, side}));
-    show(await ask("new", {version: game.version}));
-    ui.left = left;
-  });
-}
-function undo() {
-  if (canUndo()) return act("undo");
-  const {moves, side} = ui.left;
-  ui.left = null;
-  return busily(async () => {
-    show(await ask("settings", {version: game.version, side}));
-    show(await ask("new", {version: game.version, moves}));
-  });
-}
+/* Swapping sides with the agent starts a new game. Any other change continues this one. */
 function chooseSide() {
-  const side = $("side").value, swaps = side === "first" || side === "second";
+  const side = $("side").value, swaps = [side, game.settings.side].every((each) => each === "first" || each === "second");
   player.set(false);
-  return swaps && game.moves.length ? newGame(side) : act("settings", {side});
+  return swaps && game.moves.length ? act("new", {side}) : act("settings", {side});
 }
 async function hint() {
   if (!await act("analyse", {ply: game.shown}, "Searching …")) return;
@@ -159,11 +156,11 @@ async function record() {
   } catch (error) { if (error.code) say(error.message, true); }
 }
 
-$("undo").addEventListener("click", undo);
+$("undo").addEventListener("click", () => game.can_undo ? act("undo") : act("restore"));
 $("hint").addEventListener("click", hint);
 $("agent").addEventListener("click", () => { player.set(false); act("agent"); });
 $("play").addEventListener("click", () => { player.set(!player.isPlaying); goOn(); });
-$("new").addEventListener("click", () => newGame());
+$("new").addEventListener("click", () => act("new"));
 $("record").addEventListener("click", record);
 $("review").addEventListener("click", review);
 $("back").addEventListener("click", () => browse(game.moves.length));
@@ -171,16 +168,14 @@ $("help").addEventListener("click", () => $("help-dialog").showModal());
 $("list-form").addEventListener("submit", (event) => { event.preventDefault(); if ($("list").value !== "") play(Number($("list").value)); });
 $("side").addEventListener("change", chooseSide);
 $("step").addEventListener("change", () => act("settings", {step: Number($("step").value)}, "Loading the checkpoint …"));
-$("seconds").addEventListener("change", () => act("settings", {seconds: Number($("seconds").value)}));
+$("seconds").addEventListener("change", () => act("settings", {seconds: Number($("seconds").value)}, "Preparing the search. The first time, compiling it can take a minute …"));
 $("simulations").addEventListener("change", () => act("settings", {simulations: Number($("simulations").value)}));
 $("always").addEventListener("change", goOn);
 for (const button of document.querySelectorAll("[data-overlay]")) button.addEventListener("click", () => setOverlay(button.dataset.overlay));
 document.addEventListener("visibilitychange", () => { if (!document.hidden && game && !ui.busy && game.is_newest) busily(() => load(null)); });
 document.addEventListener("keydown", (event) => {
-  if (!game || event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
+  if (!game || isForControl(event) || document.querySelector("dialog[open]")) return;
   const target = event.target, key = event.key;
-  if (target.matches("input[type=number], input[type=radio], textarea")) return;
-  if (target.matches("select") && key !== "Escape") return;
   const arrows = {ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1]};
   const press = (id) => () => $(id).click();
   const keys = {u: press("undo"), h: press("hint"), n: press("new"), r: record, l: press("switch"), p: press("play"), a: press("agent"), g: press("review"),

@@ -5,11 +5,11 @@ function show(view) {
   table = view;
   $("title").textContent = document.title = view.game.replaceAll("_", " ");
   const isOver = view.returns !== null;
-  $("headline").textContent = isOver ? `Game over: ${signed(view.returns[view.seat - 1])}` : "Your move";
+  $("headline").textContent = isOver ? `${view.is_truncated ? "Stopped at the move limit" : "Game over"}: ${signed(view.returns[view.seat - 1])}` : "Your move";
   say(isOver ? "Returns by seat: " + view.returns.map(signed).join(", ") : `You have seat ${view.seat} of ${view.num_seats}.`);
   $("text").textContent = view.text;
   const hadFocus = $("legal").contains(document.activeElement);
-  $("legal").replaceChildren(...view.legal.map(({action, name}) => make("button", {type: "button", onclick: () => send("move", {action})}, name)));
+  $("legal").replaceChildren(...view.legal.map(({action, name}) => make("button", {type: "button", onclick: () => { spendClick(); send("move", {action}); }}, name)));
   if (hadFocus) ($("legal").firstChild || $("new")).focus();
   $("count").textContent = view.num_games;
   $("total").textContent = signed(view.total);

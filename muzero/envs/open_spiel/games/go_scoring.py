@@ -50,12 +50,18 @@ def effective_komi(game: pyspiel.Game) -> float:
 
 
 def area_difference(stones: Stones, size: int, dead: Collection[int] = ()) -> int:
-    """Returns Black's area minus White's under Tromp-Taylor rules, after removing `dead`.
+    """Returns Black's area minus White's under Tromp-Taylor rules, after removing `dead`."""
+    black, white = areas(stones, size, dead)
+    return black - white
+
+
+def areas(stones: Stones, size: int, dead: Collection[int] = ()) -> tuple[int, int]:
+    """Returns Black's area and White's, after removing `dead`.
 
     A player's area is their stones and the empty regions that touch only their stones.
     """
     black, white = (points.difference(dead) for points in stones)
-    difference = len(black) - len(white)
+    black_area, white_area = len(black), len(white)
     empty = set(range(size * size)) - black - white
     while empty:
         region, border = [empty.pop()], set()
@@ -65,8 +71,11 @@ def area_difference(stones: Stones, size: int, dead: Collection[int] = ()) -> in
                 if neighbour in empty:
                     empty.remove(neighbour)
                     region.append(neighbour)
-        difference += len(region) * (bool(border & black) - bool(border & white))
-    return difference
+        if border & black and not border & white:
+            black_area += len(region)
+        elif border & white and not border & black:
+            white_area += len(region)
+    return black_area, white_area
 
 
 def _neighbours(point: int, size: int) -> list[int]:
