@@ -12,6 +12,7 @@ from ray.exceptions import AuthenticationError
 
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.host.machine import usable_cores
+from muzero.host.reaper import Reaper
 from muzero.host.second_process import blocking_hangups, import_path
 from muzero.runtime.fleet.authentication import (
     ADVICE,
@@ -67,6 +68,7 @@ class Cluster:
     def __init__(self, config: RayRuntimeConfig, namespace: str, store_bytes: int) -> None:
         self._address = config.address
         self._directory: RayDirectory | None = None
+        self._reaper: Reaper | None = None
         self._cores_requested = 0
         options: dict[str, Any] = {
             "namespace": namespace,
@@ -100,6 +102,9 @@ class Cluster:
                 stack.enter_context(without_api_server())  # the address `local` starts a head too
                 if self.is_local:
                     stack.enter_context(on_loopback())
+                    # Ray's agents and workers would outlive a killed command by up to a minute.
+                    self._reaper = Reaper()
+                    stack.enter_context(environment(self._reaper.variables))
                     stack.enter_context(
                         environment(_local_variables(config.device) | import_path())
                     )
@@ -164,6 +169,9 @@ class Cluster:
 
     def _clean_up(self) -> None:
         restore_authentication()
+        if self._reaper is not None:
+            self._reaper.close()
+            self._reaper = None
         if self._directory is not None:
             self._directory.remove()
             self._directory = None

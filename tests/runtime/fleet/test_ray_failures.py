@@ -120,7 +120,6 @@ def start_command(*settings: str) -> subprocess.Popen[str]:
         stderr=subprocess.PIPE,
         text=True,
         start_new_session=True,
-        env={**os.environ, "RAY_gcs_rpc_server_reconnect_timeout_s": "5"},
     )
 
 
@@ -158,15 +157,8 @@ def shared_files(processes: list[psutil.Process]) -> set[Path]:
     return found
 
 
-def is_agent(process: psutil.Process) -> bool:
-    """Whether it is one of Ray's two agents, which take a minute to exit after a kill."""
-    # They are called ray::DashboardAgent and ray::RuntimeEnvAgent.
-    return process.cmdline()[0].strip().endswith("Agent")
-
-
 @pytest.mark.medium
-@pytest.mark.parametrize("waits_for_agents", [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_killed_run_cleans_up_and_resumes_from_its_checkpoint(tmp_path, waits_for_agents):
+def test_killed_run_cleans_up_and_resumes_from_its_checkpoint(tmp_path):
     """Sends SIGKILL to the command, then resumes it and sends SIGTERM."""
     run_dir = tmp_path / "run"
     settings = [*SMALL, "learner.num_steps=100000", "runtime.checkpoint_interval=100"]
@@ -174,10 +166,9 @@ def test_killed_run_cleans_up_and_resumes_from_its_checkpoint(tmp_path, waits_fo
     wait_for_step(run_dir, 200, process)
     killed = psutil.Process(process.pid).children(recursive=True)
     shared = shared_files(killed)
-    agents = [] if waits_for_agents else [each for each in killed if is_agent(each)]
-    assert waits_for_agents or len(agents) == 2
     process.kill()
     process.communicate(timeout=60)
+    assert leftovers(killed) == []
     assert len(killed) >= 5  # Ray's own processes, and the roles
     assert shared  # Ray's object store
 
@@ -192,7 +183,6 @@ def test_killed_run_cleans_up_and_resumes_from_its_checkpoint(tmp_path, waits_fo
     assert logged["learner_step"] >= saved + 100
     assert f"resume:    muzero-train resume={run_dir}" in output
     assert leftovers(family) == []
-    assert leftovers([each for each in killed if each not in agents]) == []
     assert [path for path in shared if path.exists()] == []
 
     rows = read_rows(run_dir / "metrics.jsonl")
