@@ -1,9 +1,11 @@
 """Read access to a checkpoint on disk."""
 
+import copy
 import json
 import re
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 import torch
@@ -15,6 +17,7 @@ from muzero.checkpoint.parts import (
     JSON,
     TENSORS,
     DamagedFileError,
+    Part,
     parse_tensors,
     read_array,
     read_bytes,
@@ -36,6 +39,7 @@ class Checkpoint:
         self.path = path
         self.damage: str | None = None
         """What is damaged and what can still be done, if `salvage` has dropped parts."""
+        self._changes: dict[str, Part | Callable[[], Part] | None] = {}
         try:
             self._manifest = read_manifest(path)
         except (DamagedFileError, UnknownFormatError, OSError) as error:
@@ -49,7 +53,8 @@ class Checkpoint:
     @property
     def parts(self) -> list[str]:
         """Names of its parts."""
-        return list(self._manifest.parts)
+        parts = self._manifest.parts | self._changes
+        return [name for name, part in parts.items() if part is not None]
 
     @property
     def versions(self) -> dict[str, str]:
@@ -98,9 +103,20 @@ class Checkpoint:
             )
         self._manifest = self._manifest._replace(parts=kept)
 
-    def arrays(self, name: str) -> dict[str, np.ndarray]:
-        """Reads a part that consists of arrays."""
-        files = self._files(name, ARRAYS)
+    def with_parts(self, changes: Mapping[str, Part | Callable[[], Part] | None]) -> Self:
+        """Returns a view in which parts are replaced, added or, with None, removed.
+
+        A function computes its part whenever that is read, so large ones are not held in memory.
+        """
+        view = copy.copy(self)
+        view._changes = {**self._changes, **changes}
+        return view
+
+    def arrays(self, name: str, *, only: str | None = None) -> dict[str, np.ndarray]:
+        """Reads a part that consists of arrays. With `only`, the other arrays may be left out."""
+        if name in self._changes:
+            return self._changed(name)
+        files = [file for file in self._files(name, ARRAYS) if only in (None, file.array)]
         try:
             return {
                 str(file.array): read_array(self.path / file.path, file.digest, file.raw_bytes)
@@ -111,11 +127,15 @@ class Checkpoint:
 
     def tensors(self, name: str) -> dict[str, torch.Tensor]:
         """Reads a part that consists of tensors, onto the CPU."""
+        if name in self._changes:
+            return self._changed(name)
         content = self._content(name, TENSORS)
         return {} if content is None else parse_tensors(content)
 
     def json(self, name: str) -> dict[str, Any]:
         """Reads a JSON part."""
+        if name in self._changes:
+            return copy.deepcopy(self._changed(name))
         content = self._content(name, JSON)
         return {} if content is None else json.loads(content)
 
@@ -126,6 +146,17 @@ class Checkpoint:
         if kind == ARRAYS:
             return self.arrays(name)
         return self.tensors(name) if kind == TENSORS else self.json(name)
+
+    def _changed(self, name: str) -> dict[str, Any]:
+        part = self._changes[name]
+        if part is None:
+            raise self._missing(name)
+        return dict(part() if callable(part) else part)
+
+    def _missing(self, name: str) -> CheckpointError:
+        return CheckpointError(
+            f"checkpoint {self.path} has no part {name!r}; it has {', '.join(self.parts)}"
+        )
 
     def _content(self, name: str, kind: str) -> bytes | None:
         files = self._files(name, kind)
@@ -139,9 +170,7 @@ class Checkpoint:
     def _files(self, name: str, kind: str) -> list[ManifestFile]:
         part = self._manifest.parts.get(name)
         if part is None:
-            raise CheckpointError(
-                f"checkpoint {self.path} has no part {name!r}; it has {', '.join(self.parts)}"
-            )
+            raise self._missing(name)
         if part.kind not in (kind, EMPTY):
             raise CheckpointError(
                 f"checkpoint {self.path}: part {name!r} holds {part.kind}, not {kind}"

@@ -17,7 +17,7 @@ from hydra.core.hydra_config import HydraConfig
 from hydra.types import RunMode
 from omegaconf import DictConfig, OmegaConf
 
-from muzero.cli.command import fail, shows_traceback
+from muzero.cli.command import fail, reporting_errors, shows_traceback
 from muzero.cli.sweep import Sweep
 from muzero.config.checks.effect import warnings
 from muzero.config.networks import MLPConfig
@@ -105,7 +105,8 @@ def hydra_main(
             each for each in prepared if each.startswith("resume=") or not _is_override(each)
         ]
         if is_preview:
-            task(replace(load_config(resumed, changes), resume=str(resumed)))
+            with reporting_errors():
+                task(replace(load_config(resumed, changes), resume=str(resumed)))
             return
 
     def new_config(composed: DictConfig, overrides: list[str]) -> Config:

@@ -1,8 +1,11 @@
 """Turns advice that a saved run cannot follow into the command of a new run."""
 
+import re
 import shlex
 from collections.abc import Sequence
 from pathlib import Path
+
+from muzero.config.schema import VARIANTS
 
 _PROGRAM = "muzero-train"
 _OTHER_NETWORK = ("env", "env.seats", "env.num_players", "network", "algorithm", "experiment")
@@ -28,8 +31,18 @@ def new_run_command(run: Path, history: Sequence[str], overrides: Sequence[str])
     elif any(run.glob("checkpoints/step_*[0-9]/")):
         overrides = [*overrides, f"init_from={run}"]
         changed.add("init_from")
-    kept = [each for each in arguments if _key(each) not in {"run_dir", *changed}]
+    # Another environment, backbone or runtime may lack the settings of the earlier one.
+    replaced = changed.intersection(VARIANTS)
+    kept = [
+        each
+        for each in arguments
+        if _key(each) not in {"run_dir", *changed} and _section(each) not in replaced
+    ]
     return shlex.join([program, *kept, *overrides])
+
+
+def _section(override: str) -> str:
+    return re.split(r"[./]", _key(override))[0]
 
 
 def _key(override: str) -> str:

@@ -1,7 +1,6 @@
 """Registers the schema with Hydra, and saves and loads the config file of a run."""
 
 import json
-import logging
 import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
@@ -18,6 +17,7 @@ from hydra.errors import HydraException
 from omegaconf import MISSING, DictConfig, OmegaConf, open_dict
 from omegaconf.errors import OmegaConfBaseException, ValidationError
 
+from muzero.config.differences import NOT_SAVED, differences
 from muzero.config.downloaded import check_literal, is_downloaded, restrict
 from muzero.config.legacy import listed
 from muzero.config.new_run import new_run_command
@@ -26,8 +26,6 @@ from muzero.config.sources import cloned, maximize_in_optuna, read_yaml, registe
 from muzero.config.suggest import explain_unknown
 from muzero.config.tiers import list_tier
 from muzero.host.durable import replace_file
-
-logger = logging.getLogger(__name__)
 
 FIXED_SECTIONS = ("env", "network")
 """Sections that cannot change during a run."""
@@ -43,7 +41,7 @@ _ADVICE = re.compile(
     rf"\b(?:[Ss]et|needs) (?P<override>(?P<key>(?:{'|'.join(FIXED_SECTIONS)})\.\w+)"
     r"=(?:\[[^\]\s]*\]|[\w.-]*\w))"
 )
-_NOT_SAVED = ("run_dir", "resume", "init_from")  # these belong to a command and are not saved
+_CHECKPOINT_COPY = "config.json"
 
 
 @cache
@@ -156,18 +154,7 @@ def save_changes(config: Config, run_dir: str | Path, learner_step: int) -> list
     comments at the top of the file.
     """
     target = Path(run_dir) / CONFIG_FILE
-    before, after = (plain_settings(each) for each in (load_config(run_dir), config))
-    changes = [
-        "env.interface"
-        if name == "interface"
-        else f"{section}.{name}: {old} -> {after[section][name]}"
-        for section, settings in before.items()
-        if isinstance(settings, dict)
-        for name, old in settings.items()
-        if after[section][name] != old
-    ]
-    if before["seed"] != after["seed"]:
-        changes.append(f"seed: {before['seed']} -> {after['seed']}")
+    changes = list(map(str, differences(plain_settings(load_config(run_dir)), config)))
     if changes:
         _write(
             config,
@@ -207,9 +194,25 @@ def new_run_hint(run_dir: Path, error: BaseException) -> str | None:
     return f"{start} new one" if command is None else f"{start}\nnew run:   {command}"
 
 
+def is_fixed(key: str) -> bool:
+    """Returns whether a setting or a section cannot change when a run is resumed."""
+    return key.partition(".")[0] in (*FIXED_SECTIONS, "data") and key not in NEVER_FIXED
+
+
+def upgrade(saved: Any) -> None:
+    """Adds to saved settings those whose absence means something other than today's default."""
+    if saved["env"]["kind"] == "gym" and "preprocessing" not in saved["env"]:
+        saved["env"]["preprocessing"] = "dtype"
+
+
+def restore_command(run: Path, checkpoint: Path) -> str:
+    """Returns the shell command that replaces a run's config file with a checkpoint's copy."""
+    return shlex.join(["cp", str(checkpoint / _CHECKPOINT_COPY), str(run / CONFIG_FILE)])
+
+
 def plain_settings(config: Config) -> dict[str, Any]:
     """Returns the settings as a dict, without `run_dir`, `resume` and `init_from`."""
-    return {key: value for key, value in asdict(config).items() if key not in _NOT_SAVED}
+    return {key: value for key, value in asdict(config).items() if key not in NOT_SAVED}
 
 
 def _write(config: Config, target: Path, header: list[str]) -> None:
@@ -228,6 +231,7 @@ def load_config(
 ) -> Config:
     """Loads a run's config and applies `overrides`, such as `learner.num_steps=20000`.
 
+    `runtime=ray` or `runtime=local` changes the runtime, and keeps the settings that both have.
     The settings of a downloaded agent are restricted first (`muzero.config.downloaded`).
 
     Args:
@@ -243,20 +247,23 @@ def load_config(
     if not path.is_file():
         raise ValueError(f"{run} is not a run directory: it has no {CONFIG_FILE}{_repair(run)}")
     restricted = _restricted_settings(path) if is_downloaded(run) else None
+    runtime = _chosen_runtime(overrides)
     try:
         saved = read_yaml(path) if restricted is None else restricted
         if absent := [name for name in VARIANTS if name not in saved]:
             raise ValueError(f"it has no section {absent[0]}" if saved else "it is empty")
-        if saved.env.kind == "gym" and "preprocessing" not in saved.env:
-            saved.env.preprocessing = "dtype"  # the preprocessing that older runs were trained with
+        upgrade(saved)
+        if runtime is not None:
+            own = [each.name for each in fields(VARIANTS["runtime"][runtime])]
+            saved.runtime = {k: x for k, x in saved.runtime.items() if k in own} | {"kind": runtime}
         merged = cloned(_typed_settings(*(saved[name].kind for name in VARIANTS)))
         merged.merge_with(saved)
         merged.run_dir, merged.resume, merged.init_from = "", None, None
     except Exception as error:
         # Whatever is wrong with the file, the user has to know which file it was.
         raise ValueError(f"{path} cannot be read: {error}{_repair(run)}") from error
-    if absent := [str(name) for name in merged if name not in saved and name not in _NOT_SAVED]:
-        _warn_if_truncated(run, *absent)
+    if absent := [str(name) for name in merged if name not in saved and name not in NOT_SAVED]:
+        _check_not_truncated(run, merged, absent)
     free = ("evaluation.env_kwargs", *(ENV_ARGUMENTS if plays or resizes else ()))
     for override in overrides:
         _apply(merged, override, run, overrides, free)
@@ -266,9 +273,18 @@ def load_config(
     return config
 
 
+def _chosen_runtime(overrides: Sequence[str]) -> str | None:
+    """Returns the last `runtime=` among `overrides`. Raises ValueError if it is unknown."""
+    chosen = [parse_override(each).value() for each in overrides if each.startswith("runtime=")]
+    if chosen and str(chosen[-1]) not in VARIANTS["runtime"]:
+        kinds = " or ".join(f"runtime={kind}" for kind in VARIANTS["runtime"])
+        raise ValueError(f"a saved run takes {kinds}, and then single settings of that runtime")
+    return str(chosen[-1]) if chosen else None
+
+
 def _checkpoint_copy(run: Path) -> tuple[Path, dict[str, Any]] | None:
     """Returns the newest readable copy of the settings in a checkpoint, and its path."""
-    for path in sorted(run.glob("checkpoints/step_*[0-9]/config.json"), reverse=True):
+    for path in sorted(run.glob(f"checkpoints/step_*[0-9]/{_CHECKPOINT_COPY}"), reverse=True):
         try:
             settings = json.loads(path.read_bytes())
         except (OSError, ValueError):
@@ -282,18 +298,18 @@ def _repair(run: Path) -> str:
     """Returns a further line that says how to restore the config file, if that is possible."""
     if (copy := _checkpoint_copy(run)) is None:
         return ""
-    command = shlex.join(["cp", str(copy[0]), str(run / CONFIG_FILE)])
+    command = restore_command(run, copy[0].parent)
     return f"\nA checkpoint holds a copy of the settings. To restore them, run: {command}"
 
 
-@cache  # a command loads the config several times
-def _warn_if_truncated(run: Path, *absent: str) -> None:
-    """Warns about missing sections, unless the run is older than they are."""
+def _check_not_truncated(run: Path, merged: DictConfig, absent: list[str]) -> None:
+    """Raises ValueError if the run did not train with the defaults of the `absent` sections."""
     copy = _checkpoint_copy(run)
-    if copy is not None and (lost := [name for name in absent if name in copy[1]]):
-        logger.warning(
-            "%s lacks %s, so the defaults apply%s", run / CONFIG_FILE, ", ".join(lost), _repair(run)
-        )
+    if copy is None or is_downloaded(run):  # `restrict` leaves sections out
+        return
+    changed = {each.name.partition(".")[0] for each in differences(copy[1], to_config(merged))}
+    if lost := [name for name in absent if name in changed]:
+        raise ValueError(f"{run / CONFIG_FILE} lacks {', '.join(lost)}{_repair(run)}")
 
 
 def _restricted_settings(path: Path) -> DictConfig:
@@ -384,7 +400,7 @@ def _apply(
         )
     override = parse_override(text)
     key = override.key_or_group
-    if key == "resume":
+    if key == "resume" or text.startswith("runtime="):  # `load_config` has applied that
         return
     setting = ".".join(key.split(".")[:2])
     is_free = setting in free
@@ -406,6 +422,7 @@ def _apply(
         raise ValueError(
             f"{key} does not apply to the run in {run}, which has "
             f"{section}.kind={config[section].kind}; leave it out"
+            + (", or add runtime=ray" if section == "runtime" else "")
         )
     if not is_free and (
         (section in FIXED_SECTIONS and key not in NEVER_FIXED)

@@ -20,6 +20,7 @@ from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.base import Runtime
 from muzero.runtime.collection import LocalCollector, ProcessCollector, Work
+from muzero.runtime.conversion import for_runtime
 from muzero.runtime.local_components import LocalComponents
 from muzero.runtime.periodic_evaluation.gatekeeping import (
     Candidate,
@@ -58,7 +59,7 @@ class LocalRuntime(Runtime):
         >>> metrics = LocalRuntime(config, Path(config.run_dir)).train()
 
     Args:
-        checkpoint: The checkpoint to resume from; None starts a new run.
+        checkpoint: The checkpoint to resume from, of any runtime; None starts a new run.
     """
 
     def __init__(self, config: Config, run_dir: Path, checkpoint: Checkpoint | None = None) -> None:
@@ -76,7 +77,7 @@ class LocalRuntime(Runtime):
                 if self.candidates is not None:
                     self.candidates.nominate(first)
             else:
-                self._totals = snapshot.restore(self._components, checkpoint)
+                self._totals = snapshot.restore(self._components, for_runtime(checkpoint, config))
                 self.acting_version = self.weights.version or 0
                 self.saved_step = checkpoint.step
                 self.reporter.resume(self.totals)

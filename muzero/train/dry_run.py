@@ -3,12 +3,14 @@
 import textwrap
 from collections.abc import Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.checks.single import settings
 from muzero.config.schema import Config
+from muzero.config.validate import check
 from muzero.host.closed_output import ignoring_closed_output
-from muzero.train.preparation import check_for_task
+from muzero.train.preparation import check_for_task, checkpoint_to_resume
 from muzero.train.resolve import order
 from muzero.train.resolve.command import Choice, Recompose, Settings, as_overrides
 
@@ -47,11 +49,14 @@ class DryRun:
         """Prints the algorithm, the network and the choices that led to `config`.
 
         Raises:
-            ValueError: The settings do not suit the environment.
+            ValueError: The settings do not suit the environment, or the run cannot resume.
         """
         from muzero.runtime.assembly.components import Builder  # slow to import
         from muzero.train.summary import aligned, plan, summary
 
+        if config.resume:
+            checkpoint_to_resume(Path(config.resume))
+            check(config)
         # The plan may be for a GPU that this machine lacks.
         builder = Builder.of(replace(config, runtime=replace(config.runtime, device="cpu")))
         builder = replace(builder, config=replace(builder.config, runtime=config.runtime))

@@ -15,6 +15,7 @@ from muzero.host.literal import command_line
 from muzero.host.log_file import DETAIL
 from muzero.host.machine import usable_cores
 from muzero.train.resolve.order import adapt, complete
+from muzero.train.saved_settings import compare_settings
 
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
@@ -51,6 +52,7 @@ def prepare(config: Config) -> "Runtime":
     from muzero.train.whole_simulators import with_whole_simulators
 
     run_dir = Path(config.run_dir)
+    checkpoint = checkpoint_to_resume(run_dir) if config.resume else None
     if getattr(config.env, "normalize_observations", False) and config.env.interface is None:
         raise ValueError(
             "env.normalize_observations=true has no statistics yet; start the run with "
@@ -66,7 +68,8 @@ def prepare(config: Config) -> "Runtime":
         logger.warning(unfit)
     if config.evaluation.games > 0 and config.runtime.kind == "ray":
         _check_opponents(config)
-    checkpoint = _newest(builder, run_dir) if config.resume else None
+    if checkpoint is not None:
+        _check_resume(checkpoint, builder, run_dir)
     check_for_task(config, spec)
     check_custom_network(builder)
     network = builder.network()
@@ -184,13 +187,12 @@ def resume_hint(run_dir: Path, error: BaseException | None = None) -> str:
     return f"{start}: the last one is from learner step {steps[-1]}\n{new_run or resume}"
 
 
-def _newest(builder: "Builder", run_dir: Path) -> "Checkpoint":
-    """Returns the checkpoint to resume from.
+def checkpoint_to_resume(run_dir: Path) -> "Checkpoint":
+    """Returns the checkpoint to resume from, and logs how `config.yaml` differs from it.
 
     Raises:
-        ValueError: There is none, or it does not fit the config.
+        ValueError: There is none, or the file has changed in a setting that is fixed.
     """
-    from muzero.runtime.fit import check_data, check_fit
     from muzero.runtime.players import open_checkpoint
 
     checkpoint = open_checkpoint(run_dir)
@@ -202,6 +204,14 @@ def _newest(builder: "Builder", run_dir: Path) -> "Checkpoint":
             "resume the original run, or retrain with the command at the top of its config.yaml "
             "(its recipe may have changed since)"
         )
+    compare_settings(run_dir, checkpoint)
+    return checkpoint
+
+
+def _check_resume(checkpoint: "Checkpoint", builder: "Builder", run_dir: Path) -> None:
+    """Logs where the run continues. Raises ValueError if the checkpoint does not fit the config."""
+    from muzero.runtime.fit import check_data, check_fit
+
     check_fit(checkpoint, builder)
     capacity, saved = (
         builder.config.replay.capacity,
@@ -223,7 +233,7 @@ def _newest(builder: "Builder", run_dir: Path) -> "Checkpoint":
                 "the run has used up its time: runtime.minutes=%g trains it for as long again",
                 2 * minutes,
             )
-        return checkpoint
+        return
     last = builder.config.learner.num_steps
     if last < checkpoint.step:
         raise ValueError(
@@ -235,4 +245,3 @@ def _newest(builder: "Builder", run_dir: Path) -> "Checkpoint":
         logger.info("the run has finished: learner.num_steps=... trains it for longer")
     else:
         check_data(checkpoint, builder)
-    return checkpoint

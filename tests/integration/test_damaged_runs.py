@@ -54,8 +54,8 @@ def test_advice_for_a_damaged_config_restores_it(run):
         type_command(*command, folder=run.parent)
 
 
-def test_truncated_config_is_reported(run, caplog):
+def test_truncated_config_is_an_error(run):
     path = run / "config.yaml"
     path.write_text(path.read_text().partition("\nevaluation:")[0])
-    load_config(run)
-    assert "lacks evaluation, logger" in caplog.text and "config.json" in caplog.text
+    with pytest.raises(ValueError, match=r"lacks evaluation.*\n.*config\.json"):
+        load_config(run)

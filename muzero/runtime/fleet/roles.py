@@ -13,6 +13,7 @@ from muzero.data.dataset import Dataset
 from muzero.learner import TrainingDiverged
 from muzero.replay.episode import Segment
 from muzero.replay.segment_block import SegmentBlock
+from muzero.runtime.conversion import for_runtime
 from muzero.runtime.fleet.actor_manager import (
     LEARNER,
     SERVER,
@@ -69,6 +70,7 @@ class Roles:
         on_actor_lost: Callable[[ManagedActor], None],
     ) -> None:
         assert isinstance(config.runtime, RayRuntimeConfig)
+        self._config = config
         self._runtime, self._dataset = config.runtime, dataset
         self._checkpoint, self._checkpoints, self._scheduler = checkpoint, checkpoints, scheduler
         self._log, self._on_learner_done = log, on_learner_done
@@ -301,11 +303,12 @@ class Roles:
             return self._checkpoint
         self._wait_for_save()
         try:
-            # The run may have resumed from a checkpoint that is only partly intact.
-            return self._checkpoints.newest_valid() or self._checkpoint
+            if (newest := self._checkpoints.newest_valid()) is not None:
+                return for_runtime(newest, self._config)
         except CheckpointError as error:
             self._log(str(error))
-            return self._checkpoint
+        # The run may have resumed from a checkpoint that is only partly intact.
+        return self._checkpoint
 
 
 def _blocks(segments: Iterable[Segment]) -> Iterator[SegmentBlock]:

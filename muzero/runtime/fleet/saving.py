@@ -14,6 +14,7 @@ from typing import Any
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Part
 from muzero.config.schema import Config
 from muzero.runtime.best_episode import RECORD_PART
+from muzero.runtime.conversion import part_name
 from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, ActorManager, ManagedActor
 from muzero.runtime.fleet.messages import SAVED_WORKERS
 from muzero.runtime.fleet.tasks import ActorLost, Answer, begin
@@ -28,28 +29,9 @@ _LAST_SECONDS = 600.0  # for the last checkpoint
 _LONGEST_DELAY = 60.0  # between attempts to write a checkpoint, as on a full disk
 
 
-def part_name(name: str, index: int) -> str:
-    """Returns the name of a checkpoint part for shard or worker `index`."""
-    return name if index == 0 else f"{name}_{index}"
-
-
 def learner_state(checkpoint: Checkpoint) -> tuple[Arrays, dict[str, Any]]:
     """Returns the learner's state in a checkpoint."""
     return to_arrays(checkpoint.tensors("learner")), checkpoint.json("learner_state")
-
-
-def check_shards(checkpoint: Checkpoint, count: int) -> None:
-    """Checks that a checkpoint has `count` replay shards.
-
-    Raises:
-        ValueError: It has a different number.
-    """
-    saved = sum(name.startswith("replay_state") for name in checkpoint.parts)
-    if saved != count:
-        raise ValueError(
-            f"runtime.num_replay_shards={count}, but the run has saved {saved}, and their "
-            f"number cannot change when it is resumed; set it to {saved}"
-        )
 
 
 def shard_state(checkpoint: Checkpoint, index: int) -> tuple[Arrays | None, dict[str, Any]]:

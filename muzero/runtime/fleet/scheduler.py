@@ -122,7 +122,8 @@ class Scheduler:
     def restore(self, state: dict[str, Any]) -> None:
         """Restores the result of `state`. Speeds are measured again."""
         self.limiter.restore(state["limiter"])
-        self.selfplay_share = state["selfplay_share"] if self.splits_time else 1.0
+        if self.splits_time:  # a local run saves no share
+            self.selfplay_share = state.get("selfplay_share", self.selfplay_share)
         self.totals = Totals(**state["totals"])
         self.account = Account(**state["account"])
         self._note_end_of_data()

@@ -16,6 +16,7 @@ from muzero.host.machine import available_memory, usable_cores
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.base import Runtime
+from muzero.runtime.conversion import for_runtime
 from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, ManagedActor
 from muzero.runtime.fleet.cluster import Cluster, store_bytes
 from muzero.runtime.fleet.evaluation import EvaluationByActor
@@ -28,7 +29,7 @@ from muzero.runtime.fleet.placement import Placement
 from muzero.runtime.fleet.polling import Polling
 from muzero.runtime.fleet.report import FleetReporter
 from muzero.runtime.fleet.roles import Roles
-from muzero.runtime.fleet.saving import Saver, check_shards
+from muzero.runtime.fleet.saving import Saver
 from muzero.runtime.fleet.scaling import Scaling
 from muzero.runtime.fleet.scheduler import LEASES_AHEAD, Scheduler
 from muzero.runtime.fleet.tasks import ActorLost, begin
@@ -53,18 +54,18 @@ class FleetRuntime(Runtime):
         >>> metrics = FleetRuntime(config, Path(config.run_dir)).train()
 
     Args:
-        checkpoint: The checkpoint to resume from; None starts a new run.
+        checkpoint: The checkpoint to resume from, of any runtime; None starts a new run.
 
     Raises:
-        ValueError: Ray cannot be started, the cluster has fewer CPUs or GPUs than the config needs,
-            or the checkpoint has a different number of replay shards.
+        ValueError: Ray cannot be started, or the cluster has fewer CPUs or GPUs than the config
+            needs.
     """
 
     def __init__(self, config: Config, run_dir: Path, checkpoint: Checkpoint | None = None) -> None:
         runtime = config.runtime
         assert isinstance(runtime, RayRuntimeConfig)
         if checkpoint is not None:
-            check_shards(checkpoint, runtime.num_replay_shards)
+            checkpoint = for_runtime(checkpoint, config)
         configure_torch(1)
         self._runtime = runtime
         self._learner_step = self._first_step = 0 if checkpoint is None else checkpoint.step
@@ -384,7 +385,8 @@ class FleetRuntime(Runtime):
         saved = {int(index): int(count) for index, count in state["confirmed"].items()}
         self.scheduler.saved_confirmed = saved
         self._reporter.restore(state["reporter"], checkpoint.step)
-        self._scaling.restore(state["controller"])
+        if "controller" in state:  # a local run has none
+            self._scaling.restore(state["controller"])
         self.saver.restore(checkpoint)
         self.gatekeeping.restore(checkpoint)
         self._sampled_before = self.limiter.samples

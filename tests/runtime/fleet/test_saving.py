@@ -25,7 +25,6 @@ from muzero.runtime.fleet.polling import Polling
 from muzero.runtime.fleet.saving import Saver
 from muzero.runtime.fleet.tasks import ActorLost, Answer
 from muzero.runtime.fleet.training import Snapshot
-from muzero.runtime.launch import make_runtime
 from muzero.runtime.periodic_evaluation.evaluator import PICTURE
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.worker import Evaluated
@@ -327,16 +326,6 @@ def test_final_checkpoint_waits_for_a_restarting_role(tmp_path):
         saver = make_saver(tmp_path, actors, checkpoints)
         saver.finish(turn, stops=lambda: True)
         assert checkpoints.steps() == [40]
-
-
-@pytest.mark.parametrize(("saved", "wished"), [(2, 1), (1, 2)])
-def test_resume_requires_the_saved_number_of_shards(tmp_path, saved, wished):
-    """The positions of an omitted shard would be lost silently."""
-    checkpoint = SimpleNamespace(
-        step=5, parts=["replay_state", "replay_state_1", "learner"][:saved]
-    )
-    with pytest.raises(ValueError, match=f"saved {saved}, .*; set it to {saved}"):
-        make_runtime(small(f"runtime.num_replay_shards={wished}"), tmp_path, checkpoint)
 
 
 def test_failed_final_checkpoint_always_raises(tmp_path, monkeypatch):
