@@ -17,6 +17,7 @@ from muzero.network.seats import SeatNetwork
 from muzero.replay.episode import Segment
 from muzero.replay.seat_recorder import Moves, SeatRecorder
 from muzero.selfplay.selfplay import NO_EPISODES
+from muzero.selfplay.stalled import has_stalled
 from muzero.selfplay.tally import Tally, Totals
 
 EXPLORATION = 0.5
@@ -89,6 +90,7 @@ class SeatPlay:
         self._moves[ended], self._scores[ended] = 0, 0.0
         self.totals.env_steps += len(ended)
         self.totals.games += int(ended.sum())
+        self.totals.stalled_steps += has_stalled(self.env.spec, self._moves, self.totals)
         self.totals.rewarded_steps += int(after.seat_rewards.any(axis=1).sum())
         self._explorers[ended] = self._draw_explorers(int(ended.sum()))
         return self._recorder.record(before, after, moves, self._final_values(after))

@@ -37,6 +37,7 @@ from muzero.selfplay.openings import Openings
 from muzero.selfplay.opponents import NoOpponents
 from muzero.selfplay.planned import NO_PLAN, PlannedMoves
 from muzero.selfplay.searching import Decision, MoveSearcher
+from muzero.selfplay.stalled import has_stalled
 from muzero.selfplay.tally import Tally, Totals
 
 BEGUN_ANEW = "%s begins new episodes, since its unfinished ones cannot be continued: %s"
@@ -452,6 +453,7 @@ class SelfPlay:
         self._stack.push(after.frame)
         if ended.any():
             self._note_episodes(ended & before.playing)
+            self._tally.note_truncations(self._scores[after.truncated & before.playing])
             self.best_episode.end(ended, self._scores, after.frame)
             self._stack.reset_rows(ended, after.frame)
             self.moves[ended] = 0
@@ -459,6 +461,7 @@ class SelfPlay:
             self.openings.draw(ended, self._rng)
             self._exploration.draw(ended, self._rng)
             self._opponents.seat(ended)
+        self.totals.stalled_steps += has_stalled(self.env.spec, self.moves, self.totals)
         self._time_step = after
         return segments
 

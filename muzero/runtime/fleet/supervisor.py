@@ -37,6 +37,7 @@ from muzero.runtime.memory import replay_bytes
 from muzero.runtime.signals import GracefulStop
 from muzero.selfplay import Totals
 from muzero.selfplay.no_reward import NoRewardCheck
+from muzero.selfplay.stalled import StalledGamesCheck
 
 _POLL_SECONDS = 0.05
 _LAST_LEASES_SECONDS = 60.0
@@ -121,6 +122,7 @@ class FleetRuntime(Runtime):
         self.scheduler.resize(self._roles.num_workers)
         self._reporter = FleetReporter(config, self.metrics, self.scheduler)
         self._no_reward = NoRewardCheck(config.env)
+        self._stalled = StalledGamesCheck(config.env)
         self.gatekeeping = FleetGatekeeping(config, self.actors, self.metrics, log=self._log)
         evaluates = config.evaluation.games > 0
         self.evaluations = self._make_evaluations(
@@ -312,6 +314,7 @@ class FleetRuntime(Runtime):
         self._show(row, force=evaluation is not None)
         if self.learner_step > 0:
             self._no_reward.update(self.totals)
+            self._stalled.update(self.totals)
 
     def _note_learner_done(self, step: int) -> None:
         self._learner_step, self._has_learned = step, True
@@ -382,6 +385,7 @@ class FleetRuntime(Runtime):
         state = checkpoint.json("state")
         self.scheduler.restore(state["leasing"])
         self._no_reward.resume(self.totals)
+        self._stalled.resume(self.totals)
         saved = {int(index): int(count) for index, count in state["confirmed"].items()}
         self.scheduler.saved_confirmed = saved
         self._reporter.restore(state["reporter"], checkpoint.step)
