@@ -6,6 +6,7 @@ then renamed into place.
 
 import json
 import logging
+import operator
 import os
 import re
 import shutil
@@ -73,6 +74,7 @@ class CheckpointManager:
         self.on_written: Callable[[int, Path], None] = lambda step, path: None
         """Called by `announce` with each complete checkpoint, before a later save can remove it."""
         self._written: list[int] = []
+        self._possibly_best: set[int] = set()  # the steps that existed when the mark was damaged
         self.began_at = time.monotonic()
         """When the latest save began, or else when this manager was created."""
         self.write_seconds = 0.0
@@ -196,17 +198,19 @@ class CheckpointManager:
     def best_step(self) -> int | None:
         """The step that is marked as the best, if its checkpoint exists."""
         try:
-            step = json.loads((self.folder / _BEST).read_bytes())["step"]
+            step = operator.index(json.loads((self.folder / _BEST).read_bytes())["step"])
         except FileNotFoundError:
             return None
         except (ValueError, KeyError, TypeError) as error:
             logger.warning(
-                "%s cannot be read (%r): no checkpoint counts as the best",
+                "%s cannot be read (%r): no checkpoint counts as the best, and the present ones "
+                "are kept until one does",
                 self.folder / _BEST,
                 error,
             )
+            self._possibly_best = self._possibly_best or set(self.steps())
             return None
-        return step if isinstance(step, int) and self._path(step).is_dir() else None
+        return step if self._path(step).is_dir() else None
 
     @property
     def prefers_best(self) -> bool:
@@ -241,6 +245,7 @@ class CheckpointManager:
     def _mark(self, step: int, outplays: int | None = None) -> None:
         mark = {"step": step} | ({} if outplays is None else {"outplays": outplays})
         replace_file(self.folder / _BEST, json.dumps(mark).encode())
+        self._possibly_best = set()
 
     def discard_after(self, step: int) -> None:
         """Removes checkpoints newer than `step`, for a run that resumes from an older one."""
@@ -351,7 +356,7 @@ class CheckpointManager:
             *self._superseded(interim, by=interim, count=_INTERIM_KEPT),
         }
         protected = {saved, self.best_step} | self.awaited | self._milestones(regular)
-        for step in sorted(expired - protected):
+        for step in sorted(expired - protected - self._possibly_best):
             self._remove(step)
 
     def _superseded(self, steps: list[int], *, by: list[int], count: int) -> list[int]:

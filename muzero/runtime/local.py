@@ -19,6 +19,7 @@ from muzero.runtime import snapshot
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.base import Runtime
+from muzero.runtime.child import ChildDied
 from muzero.runtime.collection import LocalCollector, ProcessCollector, Work
 from muzero.runtime.conversion import for_runtime
 from muzero.runtime.local_components import LocalComponents
@@ -41,6 +42,7 @@ from reanalyze.local import LocalReanalyze
 
 STEPS_PER_TICK = 4
 """Minimum number of learner steps between two exchanges with the self-play process."""
+FINAL_EVALUATION_ATTEMPTS = 2
 
 
 class LocalRuntime(Runtime):
@@ -407,11 +409,15 @@ class LocalRuntime(Runtime):
         if self.config.evaluation.games == 0:
             return
         self._write_evaluated(stop)
-        if self.evaluations.newest_step == self.learner_step or stop.requested:
-            return
-        self._begin_evaluation()
-        self._try_save()
-        self._write_evaluated(stop)
+        num_attempts = 0
+        while self.evaluations.newest_step != self.learner_step and not stop.requested:
+            # Otherwise the result of earlier weights would pass for that of the final ones.
+            if num_attempts == FINAL_EVALUATION_ATTEMPTS:
+                raise ChildDied(f"the final evaluation's process has died {num_attempts} times")
+            num_attempts += 1
+            self._begin_evaluation()
+            self._try_save()
+            self._write_evaluated(stop)
 
     def _write_evaluated(self, stop: GracefulStop) -> None:
         """Waits for the pending evaluations and logs a record for each."""

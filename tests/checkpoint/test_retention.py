@@ -206,3 +206,14 @@ def test_a_failed_removal_is_a_warning(tmp_path, monkeypatch, caplog):
 def test_settings_are_checked(tmp_path, kept, interval):
     with pytest.raises(ValueError, match=r"runtime\.checkpoint"):
         CheckpointManager(tmp_path, kept, interval)
+
+
+def test_best_checkpoint_outlasts_damage_to_its_mark(tmp_path):
+    manager = CheckpointManager(tmp_path, 1)
+    manager.save(1, make_parts(), best=True)
+    (tmp_path / "BEST.json").write_text('{"step"')
+    for step in (2, 3, 4):
+        manager.save(step, make_parts())
+    assert manager.steps() == [1, 2, 4]
+    manager.save(5, make_parts(), best=True)
+    assert manager.steps() == [5]

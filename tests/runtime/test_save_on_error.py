@@ -9,6 +9,7 @@ import muzero
 from muzero.checkpoint import CheckpointManager
 from muzero.metrics import strip_timing
 from muzero.runtime.callbacks import Callback, Callbacks
+from muzero.runtime.child import ChildDied
 from muzero.runtime.players import open_checkpoint
 from tests.runtime import faulty_env
 from tests.runtime.runs import make_run
@@ -133,3 +134,17 @@ def test_printed_command_resumes_a_run_with_several_processes(tmp_path, setting,
     resume = shlex.split(raised.value.__notes__[0].splitlines()[-1])[-1]
     run = muzero.train(resume, "runtime.overlap=false", "learner.replicas=1")
     assert open_checkpoint(run.folder).step == 20
+
+
+def test_final_evaluation_that_keeps_dying_is_an_error(tmp_path, monkeypatch):
+    def die(*, waits):
+        if evaluation.due:
+            evaluation._working = None
+            raise ChildDied("the evaluation's process died")
+
+    runtime = make_run(tmp_path, *RARELY, "learner.num_steps=3")
+    evaluation = runtime.evaluations._evaluation
+    monkeypatch.setattr(evaluation, "take", die)
+    with pytest.raises(ChildDied, match="final evaluation's process has died 2 times"):
+        runtime.train()
+    assert runtime.checkpoints.steps() == [3]
