@@ -18,6 +18,7 @@ from muzero.envs.gym.actions import GymActions
 from muzero.envs.gym.agent_spaces import AGENTS, AgentSpaces
 from muzero.envs.gym.creation import describe_error, import_id, prepare_rendering
 from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.generators import SeedMixer
 from muzero.envs.gym.information import measure_information
 from muzero.envs.gym.pettingzoo import (
     AECAdapter,
@@ -130,8 +131,10 @@ class _PettingZooSeats(SeatGame):
     def __init__(self, env: Any, spaces: AgentSpaces) -> None:
         self._env, self._spaces = env, spaces
         self._observations: dict[Any, Any] = {}
+        self._mixer = SeedMixer(env)
 
     def reset(self, seed: int) -> None:
+        self._mixer.mix(seed)
         self._call(self._reset, seed % 2**31)
 
     def step(self, action: int) -> Sequence[float] | None:
