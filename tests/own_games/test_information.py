@@ -8,12 +8,15 @@ import pytest
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.envs.game import information
 from muzero.envs.gym.information import measure_information
+from muzero.envs.interface import TASK, saved_interface
 from muzero.envs.open_spiel.loading import load_any_game
 from muzero.envs.registry import describe_env, make_env, make_game, make_reader, why_seats
 from muzero.evaluation.evaluator import make_opponent
 from muzero.evaluation.players import RolloutPlayer
+from muzero.train.resolve.order import complete
 from tests.own_games import guessing
 from tests.own_games.games import after
+from tests.train.commands import adapted
 
 IDS = {
     "gymnasium": "tests.own_games.guessing:SecretsGuessing-v0",
@@ -163,3 +166,40 @@ def test_seats_pay_a_game_that_cannot_step_finished_agents():
     for _ in range(2 * guessing.NUM_MOVES):
         step = env.step(np.zeros(4, np.int32))
     assert step.terminated.all()
+
+
+def resolved(library, *settings, **kwargs):
+    env = "pettingzoo" if library == "pettingzoo" else "gym"
+    options = [f"+env.kwargs.{name}={value}" for name, value in kwargs.items()]
+    return complete(adapted(f"env={env}", f"env.id={IDS[library]}", *options, *settings))
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("library", ["gymnasium", "pettingzoo"])
+@pytest.mark.parametrize(
+    ("kwargs", "has_chance", "is_hidden"),
+    [({}, False, False), ({"dice": True}, True, False), ({"cards": "deck"}, True, True)],
+)
+def test_a_run_learns_the_chance_of_positions_that_never_repeat(
+    library, kwargs, has_chance, is_hidden
+):
+    config = resolved(library, **kwargs)
+    task = saved_interface(config.env)[TASK]
+    assert (task["has_chance"], task["has_hidden_information"]) == (has_chance, is_hidden)
+    assert config.search.max_depth == (1 if has_chance else None)
+
+
+@pytest.mark.medium
+def test_private_cards_get_seats_or_are_rejected():
+    assert resolved("pettingzoo", cards="hands").env.seats
+    with pytest.raises(ValueError, match="write it as a PettingZoo AECEnv"):
+        resolved("gymnasium", cards="hands")
+    assert not resolved("gymnasium", "env.seats=false", cards="hands").env.seats
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("library", ["gymnasium", "pettingzoo", "alone"])
+@pytest.mark.parametrize("settings", [[], ["env.stochastic=true"]])
+def test_a_search_with_the_rules_is_rejected_for_a_hidden_deck(library, settings):
+    with pytest.raises(ValueError, match="would show it hidden information"):
+        resolved(library, "search.dynamics=rules", *settings, cards="deck", dice=True)
