@@ -1,6 +1,5 @@
 """The metrics logger, which reduces the values of each logging interval to one log record."""
 
-import time
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -11,6 +10,7 @@ import numpy.typing as npt
 
 from muzero.config.schema import LoggerConfig
 from muzero.metrics.file import MetricsFile, Row, finite_or_none
+from muzero.metrics.stopwatch import working_seconds
 from muzero.metrics.writers import Writers
 
 NONFINITE = "metrics/nonfinite_values"
@@ -134,7 +134,7 @@ class MetricsLogger:
         run_dir: Path,
         config: LoggerConfig,
         *,
-        clock: Callable[[], float] = time.monotonic,
+        clock: Callable[[], float] = working_seconds,
     ):
         self._writers = Writers(Path(run_dir), config)
         self._file = MetricsFile(Path(run_dir) / "metrics.jsonl")

@@ -6,6 +6,13 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 
+def working_seconds() -> float:
+    """Returns a monotonic time that stands still while this process waits for a compilation."""
+    from mcts.compile_time import compile_seconds  # reading metrics needs no Numba
+
+    return time.monotonic() - compile_seconds()
+
+
 class Stopwatch:
     """Attributes the wall time of one thread to labels.
 
@@ -13,7 +20,7 @@ class Stopwatch:
     than 1. The stopwatch is not thread-safe.
     """
 
-    def __init__(self, clock: Callable[[], float] = time.monotonic):
+    def __init__(self, clock: Callable[[], float] = working_seconds):
         self._clock = clock
         self._window_start = self._last = clock()
         self._labels: list[str] = []

@@ -119,7 +119,7 @@ def _evaluation(run_dir: Path, learner_step: int) -> Row | None:
     found = None
     if (run_dir / "metrics.jsonl").is_file():
         for row in iterate_rows(run_dir / "metrics.jsonl"):
-            if row.get("evaluation/learner_step") == learner_step:
+            if row.get("evaluation/learner_step") == learner_step and result_tables(row):
                 found = row
     return found
 

@@ -19,13 +19,15 @@ COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#7
 """The colour-blind-safe palette of Okabe and Ito."""
 DASHES = ("none", "6 3", "2 2")
 """Dash patterns, which tell lines apart once the colours repeat."""
-WIDTH, HEIGHT = 460, 250
-"""Size of a chart whose legend has one row. Each further row makes it taller."""
+WIDTH, HEIGHT = 380, 240
+"""Size of a chart whose legend has one row. Each further row makes it taller. It is about as wide
+as a phone, so that its labels keep their size there."""
 MOST_POINTS = 300
 """Lines with more points are downsampled by averaging neighbours."""
-_LEFT, _RIGHT, _TOP, _BOTTOM = 58, 14, 26, 50
-_GLYPH = 6.0  # approximate width of a character
-_LEGEND_ROW = 14
+_LEFT, _RIGHT, _TOP, _BOTTOM = 54, 18, 28, 54
+_MARGIN = 4  # left of the title and the legend
+_GLYPH = 7.0  # approximate width of a character
+_LEGEND_ROW = 16
 _VIEW_HEIGHT = re.compile(r'viewBox="0 0 \d+ (\d+)"')
 
 
@@ -84,8 +86,8 @@ def chart(
     parts = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" role="img" '
         f'aria-label="{escape(title)}" font-family="system-ui, sans-serif" '
-        'font-size="11" fill="currentColor">',
-        f'<text x="{_LEFT}" y="15" font-size="13" font-weight="600">{escape(title)}</text>',
+        'font-size="12" fill="currentColor">',
+        f'<text x="{_MARGIN}" y="15" font-size="13" font-weight="600">{escape(title)}</text>',
         *_grid(x_axis, y_axis, x_label),
     ]
     for number, line in drawn:
@@ -153,10 +155,10 @@ def _grid(x_axis: _Axis, y_axis: _Axis, x_label: str) -> list[str]:
     for tick in x_axis.ticks:
         column = _LEFT + float(x_axis.fraction(np.array(tick))) * (right - _LEFT)
         parts.append(
-            f'<text x="{column:.1f}" y="{bottom + 14}" text-anchor="middle">{_number(tick)}</text>'
+            f'<text x="{column:.1f}" y="{bottom + 15}" text-anchor="middle">{_number(tick)}</text>'
         )
     parts.append(
-        f'<text x="{right}" y="{bottom + 28}" text-anchor="end" '
+        f'<text x="{right}" y="{bottom + 30}" text-anchor="end" '
         f'fill-opacity="0.7">{escape(x_label)}</text>'
     )
     return parts
@@ -164,11 +166,11 @@ def _grid(x_axis: _Axis, y_axis: _Axis, x_label: str) -> list[str]:
 
 def _legend(entries: Sequence[tuple[str, str]]) -> tuple[list[str], int]:
     """Return a legend of names and strokes below the chart, and the chart's height with it."""
-    parts, column, row = [], float(_LEFT), HEIGHT - 8
+    parts, column, row = [], float(_MARGIN), HEIGHT - 8
     for name, stroke in entries:
         width = 20 + _GLYPH * len(name) + 12
-        if column + width > WIDTH and column > _LEFT:
-            column, row = float(_LEFT), row + _LEGEND_ROW
+        if column + width > WIDTH and column > _MARGIN:
+            column, row = float(_MARGIN), row + _LEGEND_ROW
         parts.append(f'<path d="M{column:.0f} {row - 4}h15" {stroke} stroke-width="3"/>')
         parts.append(f'<text x="{column + 19:.0f}" y="{row}">{escape(name)}</text>')
         column += width

@@ -8,6 +8,8 @@ import numpy as np
 
 from muzero.metrics.table import MetricsTable
 from muzero.report.charts import COLOURS, Line, Numbers, chart
+from muzero.report.ratings import Ratings
+from muzero.report.trend import Z
 
 LEARNER_STEP, SECONDS = "learner_step", "time/elapsed_seconds"
 X_LABELS = {LEARNER_STEP: "learner steps", SECONDS: "minutes"}
@@ -19,6 +21,7 @@ SHARES = (POINTS, OPTIMAL)
 """Titles of the charts whose values range from 0 to 1."""
 _RESULT = re.compile(r"evaluation/(.+)/win_rate")
 _RETURN = re.compile(r"evaluation/(.+)/mean_return")
+_ALL_SEATS = {"self": "agent in every seat", "random_only": "random play in every seat"}
 _LOSS = re.compile(r"learner/((\w+)_)?loss")
 
 
@@ -36,7 +39,9 @@ def curves(table: MetricsTable, x: str = LEARNER_STEP, random: float | None = No
     found = [*_evaluations(table, x), *_selfplay(table, x), *_losses(table, x)]
     end = max((each.line.x.max(initial=0.0) for each in found if each.chart == SCORE), default=0.0)
     if random is not None and end > 0.0:
-        level = Line(name="random", x=np.array([0, end]), y=np.full(2, random), colour=COLOURS[-1])
+        level = Line(
+            name="random play", x=np.array([0, end]), y=np.full(2, random), colour=COLOURS[-1]
+        )
         found.append(Curve(SCORE, level))
     return found
 
@@ -48,15 +53,15 @@ def line_of(table: MetricsTable, metric: str, x: str = LEARNER_STEP, name: str =
 
 
 def _evaluations(table: MetricsTable, x: str) -> Iterator[Curve]:
-    for metric, values in table.items():
+    for metric in table:
         if found := _RESULT.fullmatch(metric):
-            won = line_of(table, metric, x, found[1])
-            drawn = _aligned(table, values, f"evaluation/{found[1]}/draw_rate")
-            undecided = _aligned(table, values, f"evaluation/{found[1]}/undecided_rate")
+            won = line_of(table, metric, x, f"against {found[1]}")
+            drawn = aligned(table, metric, f"evaluation/{found[1]}/draw_rate")
+            undecided = aligned(table, metric, f"evaluation/{found[1]}/undecided_rate")
             yield Curve(POINTS, replace(won, y=won.y + 0.5 * (drawn + undecided)))
         if found := _RETURN.fullmatch(metric):
-            mean = line_of(table, metric, x, found[1])
-            margin = 1.96 * _aligned(table, values, f"evaluation/{found[1]}/standard_error")
+            mean = line_of(table, metric, x, _ALL_SEATS.get(found[1], f"against {found[1]}"))
+            margin = Z * aligned(table, metric, f"evaluation/{found[1]}/standard_error")
             yield Curve(RETURNS, replace(mean, low=mean.y - margin, high=mean.y + margin))
     for name, title in (("exploitability", "Exploitability"), ("nash_conv", "NashConv")):
         if f"evaluation/{name}" in table:
@@ -64,16 +69,22 @@ def _evaluations(table: MetricsTable, x: str) -> Iterator[Curve]:
             break  # the other is twice the first
     if "evaluation/score_mean" in table:
         mean = line_of(table, "evaluation/score_mean", x, "evaluation mean")
-        spread = _aligned(table, table["evaluation/score_mean"], "evaluation/score_std")
+        spread = aligned(table, "evaluation/score_mean", "evaluation/score_std")
         yield Curve(SCORE, replace(mean, low=mean.y - spread, high=mean.y + spread))
-    if "evaluation/elo" in table:
-        yield Curve("Elo above the initial weights", line_of(table, "evaluation/elo", x, "rating"))
+    if (ratings := Ratings.of(table)) is not None:
+        across = np.append(0.0, line_of(table, "evaluation/elo", x).x)
+        elo, margin = ratings.elo, Z * ratings.errors()
+        line = Line(
+            name="rating, 95% interval", x=across, y=elo, low=elo - margin, high=elo + margin
+        )
+        yield Curve("Elo above the initial weights", line)
     if "evaluation/optimal_move_rate" in table:
         yield Curve(OPTIMAL, line_of(table, "evaluation/optimal_move_rate", x, "fraction"))
 
 
-def _aligned(table: MetricsTable, values: Numbers, metric: str) -> Numbers:
-    """Return `metric` at the log records where `values` is finite, with 0 where it is missing."""
+def aligned(table: MetricsTable, reference: str, metric: str) -> Numbers:
+    """Return `metric` at the log records that have `reference`, with 0 where it is missing."""
+    values = table[reference]
     return np.nan_to_num(table.get(metric, np.zeros_like(values)))[np.isfinite(values)]
 
 

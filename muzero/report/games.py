@@ -14,7 +14,7 @@ logger = logging.getLogger(__name__)
 
 MOST_GAMES = 4
 MOST_MOVES = 400
-_RESULTS = {-1: "lost", 0: "drawn", 1: "won"}
+_OUTCOMES = ("lost", "undecided", "drawn", "won")
 
 
 def games_of(run_dir: Path, learner_step: int) -> dict[str, Any] | None:
@@ -52,31 +52,37 @@ def _replay_all(config: Config, chosen: list[tuple[str, dict[str, Any]]]) -> dic
         "style": board.style,
         "rows": board.rows,
         "columns": board.columns,
+        "row_labels": board.row_labels,
+        "column_labels": board.column_labels,
         "games": [{"title": title, **_replay(game, reader, record)} for title, record in chosen],
     }
 
 
 def _one_of_each_result(file: Path) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield the first game of each result, starting with the loss as the most informative."""
+    from muzero.evaluation.arena import GameRecord  # deferred: imports the environments
+
     opponent = file.stem.removeprefix("games_")
-    first: dict[int, dict[str, Any]] = {}
+    first: dict[str, dict[str, Any]] = {}
     with file.open(encoding="utf-8") as lines:
         for line in lines:
             record = json.loads(line)
-            first.setdefault((record["score"] > 0) - (record["score"] < 0), record)
-            if len(first) == len(_RESULTS):
+            first.setdefault(GameRecord.from_json(record).outcome, record)
+            if len(first) == len(_OUTCOMES):
                 break
-    for result in sorted(first):
-        yield f"{_RESULTS[result]} against {opponent}", first[result]
+    for outcome in sorted(first, key=_OUTCOMES.index):
+        yield f"{outcome} against {opponent}", first[outcome]
 
 
 def _replay(game: Any, reader: Any, record: dict[str, Any]) -> dict[str, Any]:
     state, positions = game.new_initial_state(), []
+    seat = record["setup"]["first_seat"]
+    movers = []
     num_opening = len(record["setup"]["opening"])
     for number, action in enumerate(record["actions"][:MOST_MOVES]):
         if not state.is_chance_node():
-            mover = state.current_player()
-            who = "agent" if mover == record["setup"]["first_seat"] else "opponent"
+            movers.append(state.current_player())
+            who = "agent" if movers[-1] == seat else "opponent"
             positions.append(
                 {
                     "board": _board(reader, state),
@@ -86,7 +92,15 @@ def _replay(game: Any, reader: Any, record: dict[str, Any]) -> dict[str, Any]:
             )
         state.apply_action(action)
     positions.append({"board": _board(reader, state), "who": "", "move": ""})
-    return {"seat": record["setup"]["first_seat"], "positions": positions}
+    ending = "the game was truncated" if record["cut"] else "the end"
+    if len(record["actions"]) > MOST_MOVES:
+        ending = "the rest of the game is not shown"
+    return {
+        "seat": seat,
+        "moves_first": movers[:1] == [seat],
+        "ending": ending,
+        "positions": positions,
+    }
 
 
 def _board(reader: Any, state: Any) -> Any:

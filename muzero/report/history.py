@@ -18,7 +18,7 @@ class History:
         self._size = 1  # log records averaged into each stored one
         self._waiting: list[Row] = []
         self.newest: Row = {}
-        """Latest value of each metric."""
+        """Latest value of each metric; of `evaluation/`, only those of the latest evaluation."""
 
     @classmethod
     def of(cls, run_dir: Path) -> Self:
@@ -30,6 +30,8 @@ class History:
 
     def add(self, row: Row) -> None:
         """Append a log record."""
+        if "evaluation/learner_step" in row:  # a failed evaluation must not inherit older results
+            self.newest = {k: x for k, x in self.newest.items() if not k.startswith("evaluation/")}
         self.newest |= row
         self._waiting.append(row)
         if len(self._waiting) < self._size:

@@ -48,17 +48,18 @@ def table(header: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     )
 
 
-def facts(newest: Row, num_steps: int | None) -> str:
-    """Returns one line on the run's progress."""
+def facts(newest: Row, num_steps: int | None, columns: MetricsTable) -> str:
+    """Returns one line on the run's progress. Its training time excludes waits for evaluations."""
     step = _value(newest, "learner_step")
     of = "" if num_steps is None else f" of {num_steps:,} ({step / max(num_steps, 1):.0%})"
     num_opening = _value(newest, "selfplay/opening_steps")
     openings = f" plus {num_opening:,.0f} opening moves without a search" if num_opening else ""
+    seconds = _value(newest, "time/elapsed_seconds") - _seconds(columns, "time/evaluation_fraction")
     parts = [
         f"{step:,.0f}{of} learner steps",
         f"{_value(newest, 'env_steps'):,.0f} moves{openings}",
         f"{_value(newest, 'selfplay/games'):,.0f} games",
-        f"{timedelta(seconds=round(_value(newest, 'time/elapsed_seconds')))} of training",
+        f"{timedelta(seconds=round(seconds))} of training",
     ]
     return f"<p>{', '.join(parts)}</p>"
 
@@ -85,11 +86,10 @@ def results(newest: Row) -> str:
 
 def times(columns: MetricsTable) -> str:
     """Returns the time breakdown of this process or of a fleet's learner, largest first."""
-    ends = columns.get("time/elapsed_seconds", np.empty(0))
-    seconds = np.diff(ends, prepend=0.0)
+    total = max(np.nanmax(columns.get("time/elapsed_seconds", np.empty(0)), initial=0.0), 1e-9)
     for pattern in (_SHARE, _WAIT):
         shares = {
-            found[1]: float(np.nansum(columns[name] * seconds) / max(np.nansum(seconds), 1e-9))
+            found[1]: _seconds(columns, name) / total
             for name in columns
             if (found := pattern.fullmatch(name))
         }
@@ -111,6 +111,14 @@ def times(columns: MetricsTable) -> str:
     return "".join(bars)
 
 
+def _seconds(columns: MetricsTable, fraction: str) -> float:
+    """Returns the time that a metric of fractions adds up to; 0 if the run does not have it."""
+    if fraction not in columns or "time/elapsed_seconds" not in columns:
+        return 0.0
+    seconds = np.diff(columns["time/elapsed_seconds"], prepend=0.0)
+    return float(np.nansum(columns[fraction] * seconds))
+
+
 def settings(found: Settings | None) -> str:
     """Returns the command and the settings that differ from the recipe."""
     if found is None:
@@ -120,7 +128,7 @@ def settings(found: Settings | None) -> str:
     if found.differences:
         rows = [list(difference) for difference in found.differences]
         shown += table(["setting", found.recipe or "default", "this run"], rows)
-    return shown
+    return shown and f"<div class=settings>{shown}</div>"
 
 
 def _value(row: Row, name: str) -> float:

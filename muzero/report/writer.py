@@ -11,18 +11,20 @@ from muzero.report import sections
 from muzero.report.curves import LEARNER_STEP, SECONDS, curves, draw
 from muzero.report.diagnosis import diagnosis_html
 from muzero.report.document import document, learning_curves
+from muzero.report.findings import random_score
 from muzero.report.games import games_of
 from muzero.report.history import History
 from muzero.report.league import HEADER, league_of
 from muzero.report.settings import Settings, settings_of
-from muzero.report.verdict import random_score, verdict
+from muzero.report.verdict import verdict
 
 REPORT = "report.html"
 _MAX_TIME_FRACTION = 0.02
 _STEPPER = (
     "<div id=stepper><p id=which class=faint></p><div class=row><select id=games "
     "aria-label='Game'></select><button id=back>Back</button><button id=on>Next</button><button "
-    "id=play>Play</button><span id=status aria-live=polite></span></div><div id=shown></div></div>"
+    "id=play>Play</button><span id=status aria-live=polite></span></div><p id=side></p>"
+    "<div id=shown></div></div>"
 )
 
 
@@ -90,7 +92,8 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
         f"<p class=faint>{escape(str(name))}</p>",
         sections.section(
             "Progress",
-            sections.facts(newest, settings and settings.num_steps) + sections.results(newest),
+            sections.facts(newest, settings and settings.num_steps, table)
+            + sections.results(newest),
         ),
         sections.section("Verdict", said and f"<p>{said}</p>"),
         learning_curves({x: draw(curves(table, x, level), x) for x in (LEARNER_STEP, SECONDS)}),

@@ -124,7 +124,7 @@ def test_evaluation_is_plotted_at_the_evaluated_step() -> None:
             },
         ]
     )
-    (points,) = [curve.line for curve in curves(table) if curve.line.name == "random"]
+    (points,) = [curve.line for curve in curves(table) if curve.line.name == "against random"]
     assert (points.x.tolist(), points.y.tolist()) == ([10], [pytest.approx(0.6)])
     assert line_of(table, "evaluation/random/win_rate", "time/elapsed_seconds").x.tolist() == [2]
     assert len(line_of(table, "learner/loss").x) == 0
@@ -203,12 +203,12 @@ def test_time_limited_run_shows_no_step_total(tmp_path: Path) -> None:
         save_config(compose([f"runtime.minutes={minutes}"]), tmp_path / name)
         found = settings_of(tmp_path / name)
         assert found is not None
-        summaries.append(facts({"learner_step": 50.0}, found.num_steps).partition(",")[0])
+        summaries.append(facts({"learner_step": 50.0}, found.num_steps, {}).partition(",")[0])
     assert summaries[0].startswith("<p>50 of ")
     assert summaries[1] == "<p>50 learner steps"
 
 
 def test_the_count_of_moves_names_the_opening_moves() -> None:
-    assert "1,200 moves, " in facts({"env_steps": 1200}, None)
+    assert "1,200 moves, " in facts({"env_steps": 1200}, None, {})
     row = {"env_steps": 1200, "selfplay/opening_steps": 300}
-    assert "1,200 moves plus 300 opening moves" in facts(row, None)
+    assert "1,200 moves plus 300 opening moves" in facts(row, None, {})

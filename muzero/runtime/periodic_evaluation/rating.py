@@ -11,6 +11,7 @@ from muzero.checkpoint import Checkpoint, Part
 from muzero.config.schema import GatekeepingConfig
 from muzero.evaluation.elo import POINTS_PER_E
 from muzero.evaluation.progress import note_stage
+from muzero.report.ratings import NUM_KEPT, opponents_among
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match, Verdict
 from muzero.weights import Arrays, to_tensors
@@ -19,9 +20,6 @@ ELO = "evaluation/elo"
 ELO_ERROR = "evaluation/elo_error"
 SIMULATIONS = 8
 """Few, since both sides search."""
-NUM_KEPT = 3
-"""The opponents are the first and the last of this many. Playing the best so far would inflate the
-ratings, because luck is part of why it is the best."""
 
 
 class Rated(NamedTuple):
@@ -91,7 +89,7 @@ class RatedWeights:
     @property
     def opponents(self) -> list[Rated]:
         """Those that the next weights play."""
-        return self._kept[:-1][:1] + self._kept[-1:]
+        return opponents_among(self._kept)
 
     def add(self, rated: Rated) -> None:
         """Adds the newest weights."""
