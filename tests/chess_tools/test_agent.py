@@ -46,6 +46,11 @@ def test_search_reports_a_mate_and_keeps_to_its_limits(talk):
     assert " nodes 1 " in info and move == "bestmove a1a2"
 
 
+def test_searchmoves_without_a_legal_move_allows_no_other(talk):
+    *_, message, move = talk(["go searchmoves e2e5"])
+    assert (message, move) == ("info string searchmoves has no legal move", "bestmove 0000")
+
+
 @pytest.mark.parametrize(("mode", "end"), [("infinite", "stop"), ("ponder", "ponderhit")])
 def test_move_is_held_back_until_the_controller_asks(talk, mode, end):
     output = io.StringIO()

@@ -63,6 +63,27 @@ def test_only_the_trained_size_is_accepted_and_komi_changes_the_score(caplog):
     assert ask(engine, "final_score") == "W+5"
 
 
+@pytest.mark.parametrize(
+    ("stone", "komi", "colour", "passes"),
+    [
+        ("b", 0.5, "b", True),
+        ("b", 0.5, "w", True),
+        ("b", 24.5, "b", True),
+        ("b", 25, "b", False),
+        ("b", 30, "b", False),
+        ("b", 30, "w", True),
+        ("w", -30, "w", False),
+    ],
+)
+def test_the_agent_does_not_pass_on_a_lead_that_only_its_own_komi_gives(
+    stone, komi, colour, passes
+):
+    engine = make_engine(choose=lambda state, allowed, seconds: allowed[-1])
+    play_all(engine, f"{stone} c3")
+    ask(engine, f"komi {komi}")
+    assert (ask(engine, f"genmove {colour}") == "pass") == passes
+
+
 def test_ko_is_enforced_and_undo_restores_captured_stones():
     engine = make_engine()
     play_all(engine, KO)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from itertools import zip_longest
 from typing import TypeAlias
 
+import numpy as np
 import pyspiel
 
 from muzero.envs.open_spiel.games.go_scoring import Stones, area_difference, stones_of
@@ -54,7 +55,7 @@ def empty_board(game: pyspiel.Game, komi: float) -> Board:
     # The controller places any handicap and decides when the game ends.
     changes = {"komi": komi, "handicap": 0, "max_game_length": _NO_MOVE_LIMIT}
     state = pyspiel.load_game("go", game.get_parameters() | changes).new_initial_state()
-    return GoBoard(state, frozenset([stones_of(state)]))
+    return GoBoard(state, frozenset([stones_of(state)]), game.get_parameters()["komi"])
 
 
 @dataclass(frozen=True)
@@ -64,6 +65,7 @@ class GoBoard(Board):
     state: pyspiel.State
     seen: frozenset[Stones]
     """All positions of the game so far."""
+    trained_komi: float
 
     def play(self, colour: int, action: int) -> "GoBoard":
         """Returns the position after a move."""
@@ -71,7 +73,7 @@ class GoBoard(Board):
         if action not in state.legal_actions():
             raise ValueError(ILLEGAL)
         after = state.child(action)
-        return GoBoard(after, self.seen | {stones_of(after)})
+        return replace(self, state=after, seen=self.seen | {stones_of(after)})
 
     def state_for(self, colour: int) -> pyspiel.State:
         """Returns the state with `colour` to move, even after two passes or a repetition."""
@@ -81,18 +83,22 @@ class GoBoard(Board):
         return self._rebuilt(colour) if state.is_terminal() else state
 
     def choices(self, state: pyspiel.State) -> list[int]:
-        """Returns the legal moves that repeat no position, so that any ko rule permits them."""
-        return [
+        """Returns the legal moves that repeat no position, so that any ko rule permits them.
+
+        The agent may not pass where its own komi gives it a better result than the game's does.
+        """
+        moves = [
             action
             for action in state.legal_actions()
-            if action == self._pass or stones_of(state.child(action)) not in self.seen
+            if action != self._pass and stones_of(state.child(action)) not in self.seen
         ]
+        side = 1 if state.current_player() == BLACK else -1
+        real, believed = (np.sign(side * self._lead(x)) for x in (self._komi, self.trained_komi))
+        return moves if moves and real < believed else [*moves, self._pass]
 
     def score(self) -> str:
         """Returns the Tromp-Taylor score, for which all stones are alive."""
-        parameters = self.state.get_game().get_parameters()
-        area = area_difference(stones_of(self.state), parameters["board_size"])
-        return _result(area - parameters["komi"])
+        return _result(self._lead(self._komi))
 
     def diagram(self) -> str:
         """Returns OpenSpiel's diagram without its heading."""
@@ -101,6 +107,15 @@ class GoBoard(Board):
     @property
     def _pass(self) -> int:
         return int(self.state.num_distinct_actions()) - 1
+
+    @property
+    def _komi(self) -> float:
+        return float(self.state.get_game().get_parameters()["komi"])
+
+    def _lead(self, komi: float) -> float:
+        """Returns Black's lead if all stones are alive."""
+        size = self.state.get_game().get_parameters()["board_size"]
+        return area_difference(stones_of(self.state), size) - komi
 
     def _rebuilt(self, colour: int) -> pyspiel.State:
         """Places the stones on a new board, since OpenSpiel cannot continue a finished game.

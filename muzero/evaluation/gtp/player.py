@@ -1,6 +1,5 @@
 """An external GTP engine as a player in matches."""
 
-import logging
 from collections.abc import Sequence
 
 import pyspiel
@@ -11,8 +10,6 @@ from muzero.evaluation.gtp.notation import Notation
 from muzero.evaluation.gtp.process import EngineProcess
 from muzero.evaluation.gtp.protocol import BLACK, COLOURS
 from muzero.host.engine_command import EngineError
-
-logger = logging.getLogger(__name__)
 
 _CLEANUP = "kgs-genmove_cleanup"
 _STATUS = "final_status_list"
@@ -32,7 +29,8 @@ class GtpPlayer(ExternalPlayer):
         timeout: Seconds to wait for each response.
 
     Raises:
-        ValueError: The engine cannot be started or does not support the game.
+        ValueError: The engine cannot be started, does not support the game, or in Go can neither
+            capture nor list dead stones.
     """
 
     def __init__(self, name: str, game: pyspiel.Game, timeout: float) -> None:
@@ -53,12 +51,10 @@ class GtpPlayer(ExternalPlayer):
         finally:
             self.close()
         if self._is_go and not self._commands & {_CLEANUP, _STATUS}:
-            logger.warning(
-                "The engine %r supports neither %s nor %s, so all stones on the board count as "
-                "alive. Configure it to capture dead stones before it passes.",
-                name,
-                _CLEANUP,
-                _STATUS,
+            raise ValueError(
+                f"the opponent {name!r} lists neither {_STATUS} nor {_CLEANUP}, so it would lose "
+                "the games that it ends with dead stones on the board; use an engine that has one "
+                f"of them. One that captures all dead stones may answer {_STATUS} with no stones"
             )
 
     def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:

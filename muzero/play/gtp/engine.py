@@ -130,7 +130,12 @@ class Engine:
     def _set_komi(self, text: str) -> None:
         komi, trained = _number(text), self._game.get_parameters().get("komi")
         if trained is not None and komi not in (trained, self._komi):
-            logger.warning("The agent was trained with komi %g and may misjudge %g.", trained, komi)
+            logger.warning(
+                "The agent was trained with komi %g. It counts with %g before it passes, but its "
+                "network still estimates positions for its own komi.",
+                trained,
+                komi,
+            )
         self._komi = komi
         self._replay()
 

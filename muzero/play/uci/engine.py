@@ -218,7 +218,9 @@ class Engine:
                 self._warn(f"ignoring the illegal move {move!r} of searchmoves")
             else:
                 actions.append(action)
-        return actions or state.legal_actions()
+        if moves and not actions:
+            self._warn("searchmoves has no legal move")
+        return actions if moves else state.legal_actions()
 
     def _ponderhit(self) -> None:
         if self._search is not None:

@@ -9,6 +9,7 @@ import sys
 import time
 
 script = {key: text.split(",") for key, text in (each.split("=") for each in sys.argv[2:])}
+script.setdefault("final_status_list", [""])
 script.setdefault("list_commands", ["\n".join(script)])
 with open(sys.argv[1], "a", buffering=1) as log:
     log.write(f"pid {os.getpid()}\n")

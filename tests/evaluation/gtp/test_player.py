@@ -86,7 +86,8 @@ def test_engine_receives_size_komi_and_moves_and_is_stopped(log):
     first = ["clear_board", "play black a1"]
     second = [*first, "play white c3", "play black pass"]
     moves = [*first, "genmove white", *second, "genmove white"]
-    assert commands(log) == [*start, "quit", *start, *moves, "quit"]
+    scoring = [*second, "play white pass", "final_status_list dead"]
+    assert commands(log) == [*start, "quit", *start, *moves, *scoring, "quit"]
     assert_stopped(log)
 
 
@@ -140,7 +141,7 @@ BEFORE_REPETITION = "c2 a2 d2 b2 e2 b3 d1 c3 b1 d3 pass e3 a1"
 @pytest.mark.parametrize(
     ("script", "score", "adjudicated"),
     [
-        ([], 2, False),
+        (["list_commands=kgs-genmove_cleanup"], 2, False),
         (["final_status_list="], 2, False),
         (["final_status_list=A2 B2 B3 C3 D3 E3"], -2, True),
     ],
@@ -172,9 +173,12 @@ def test_reports_count_repetitions():
     assert report["repetition_games"] > 0 == report["draws"]
 
 
-def test_an_engine_that_cannot_report_dead_stones_gets_a_warning(log, caplog):
-    assert play_as_white(scripted(log, "genmove=pass"), DEAD_STONE).score < 0
-    assert "count as alive" in caplog.text
+def test_an_engine_that_cannot_report_dead_stones_is_rejected(log):
+    name = scripted(log, "list_commands=genmove")
+    with pytest.raises(ValueError, match="lists neither final_status_list nor kgs-genmove_cleanup"):
+        make_opponent(name, GO)
+    assert_stopped(log)
+    make_opponent(name, OTHELLO)
 
 
 def test_area_scoring_matches_open_spiel():
