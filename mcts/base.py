@@ -117,7 +117,10 @@ class SearchOutput:
     qvalues: FloatArray
     """`[B, A]` `reward + discount * value` of each action; the root value if it is unvisited."""
     best_action: IntArray
-    """`[B]` the most visited action (PUCT) or the winner of sequential halving (Gumbel)."""
+    """`[B]` the most visited action (PUCT) or the winner of sequential halving (Gumbel).
+
+    With `SearchSettings.winning_return`, a proved result overrules that.
+    """
     best_value: FloatArray
     """`[B]` Q-value of `best_action`."""
     depth: FloatArray

@@ -42,7 +42,7 @@ from mcts.layout import (
     priors_of,
     record_of,
 )
-from mcts.proofs import Proofs, best_proved, child_at, edge_outcome, settle
+from mcts.proofs import Proofs, best_proved, child_at, edge_outcome, is_ruled_out, settle
 from mcts.puct_choice import no_recent_edge, recent_edge, scale_q, write_edge
 from mcts.ranking import rank
 from mcts.records import Constants, Recent, Row, Rule, Trees
@@ -50,13 +50,18 @@ from mcts.reductions import first_lane
 from mcts.vectors import load
 
 Extras = tuple[IntArray, FloatArray, IntArray, float, float, float]
-"""`[B, N + 1]` the waiting leaves below each node, the fields of `Proofs`, `backup_sharpness` and
-`first_play_reduction`.
+"""`[B, N + 1]` the waiting leaves below each node, three fields of `Proofs`, `backup_sharpness`
+and `first_play_reduction`.
 """
 BLOCKED = -1
 """In place of a key: every move that is worth trying waits for the model."""
 FIRST_LEAVES, VISITS_PER_LEAF = 3, 3
 """A small tree gets small batches, since their leaves are chosen without each other's values."""
+
+
+@inlined
+def _proofs_of(extras: Extras, index: int) -> Proofs:
+    return Proofs(extras[1][index], extras[2][index], extras[3], 0.0)
 
 
 @inlined
@@ -191,7 +196,7 @@ def select_leaves(
     for index in range(len(num_left)):
         row = Row(index * layout[STRIDE], *trees)
         waiting = extras[0][index]
-        proofs = Proofs(extras[1][index], extras[2][index], extras[3])
+        proofs = _proofs_of(extras, index)
         visits = int(floats[record_of(row.base, 0) + VISITS])
         for _ in range(min(num_leaves, FIRST_LEAVES + visits // VISITS_PER_LEAF)):
             if not math.isnan(proofs.outcome[0]) or next_slot(row.base, ints) >= len(waiting):
@@ -261,7 +266,7 @@ def update_leaves(
         ints[record + NUM_ABSENT] = num_absent
         floats[record + FREE_PRIOR] = prior
 
-        proofs = Proofs(extras[1][index], extras[2][index], extras[3])
+        proofs = _proofs_of(extras, index)
         if proves and discount[entry] == 0:
             proofs.outcome[node] = 0.0
             proofs.length[node] = 0
@@ -275,7 +280,7 @@ def start_roots(constants: Constants, trees: Trees, extras: Extras, num_rows: in
     """Find the best unvisited action of new roots, and what their kept children prove."""
     for index in range(num_rows):
         row = Row(index * trees[2][STRIDE], *trees)
-        proofs = Proofs(extras[1][index], extras[2][index], extras[3])
+        proofs = _proofs_of(extras, index)
         rank(row, Rule(False, *constants), 0, -1)
         extras[0][index] = 0
         proofs.outcome[0] = math.nan
@@ -284,11 +289,11 @@ def start_roots(constants: Constants, trees: Trees, extras: Extras, num_rows: in
 
 @kernel
 def restrict_to_proofs(trees: Trees, extras: Extras, policy: FloatArray) -> None:
-    """Change the policies `[B, A]` to the proving move, or remove the moves that are lost."""
+    """Change the policies `[B, A]` to the proving move, or remove those that are ruled out."""
     _, ints, layout = trees
     for index in range(len(policy)):
         row = Row(index * layout[STRIDE], *trees)
-        proofs = Proofs(extras[1][index], extras[2][index], extras[3])
+        proofs = _proofs_of(extras, index)
         root = record_of(row.base, 0)
         proving = best_proved(row, proofs, 0)
         total = 0.0
@@ -297,7 +302,7 @@ def restrict_to_proofs(trees: Trees, extras: Extras, policy: FloatArray) -> None
             action = ints[record_of(row.base, child) + ACTION]
             if proving != 0:
                 policy[index, action] = child == proving
-            elif edge_outcome(row, proofs, child) <= -proofs.winning:
+            elif is_ruled_out(row, proofs, child):
                 policy[index, action] = 0.0
             total += policy[index, action]
         if total > 0.0:

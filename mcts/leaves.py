@@ -156,10 +156,10 @@ class LeafSearch(Search):
                 f"the model returned non-finite values: row {row}, action {action} at node {node}"
             )
 
-    def result(self) -> SearchOutput:
+    def _statistics(self) -> SearchOutput:
         """Return the root statistics. The policy and the best action follow the proofs."""
         self._check_updated()
-        output = super().result()
+        output = super()._statistics()
         leaf_kernels.restrict_to_proofs(*self._arguments[1:], output.policy)
         if self.leaves.backup_sharpness:
             qvalues = np.where(output.policy > 0.0, output.qvalues, -np.inf)

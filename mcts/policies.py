@@ -87,6 +87,23 @@ class SearchSettings:
     The other outputs then reflect fewer simulations, so use this for playing, not for generating
     training targets.
     """
+    winning_return: float | None = None
+    """The return of a won game, or None to rank all moves by their statistics.
+
+    If it is set, `best_action` is the quickest move that the tree proves to win, and never one
+    that it proves to lose while another may not. The search and its other outputs stay the same.
+    """
+    win_tolerance: float = 0.0
+    """0 if the model is exact: a discount of 0 then ends the game, and no edge samples chance.
+
+    For a learned model, an edge ends the game if its reward misses `winning_return`, or its
+    negative, by at most this fraction.
+    """
+    win_is_highest: bool = True
+    """Whether no return can exceed `winning_return`. If one can, as in a game of points, a proved
+    result gives way to an estimate that is clearly higher, and a learned model's reward ends the
+    game only if the value after it is close to 0.
+    """
 
     def __post_init__(self) -> None:
         problems = list(self._problems())
@@ -147,6 +164,12 @@ class SearchSettings:
         require(self.gumbel_scale >= 0, "gumbel_scale", "at least 0")
         require(self.value_scale >= 0, "value_scale", "at least 0")
         require(self.maxvisit_init >= 0, "maxvisit_init", "at least 0")
+        require(
+            self.winning_return is None or self.winning_return > 0,
+            "winning_return",
+            "above 0, or None",
+        )
+        require(0 <= self.win_tolerance < 1, "win_tolerance", "at least 0 and below 1")
         return found
 
 

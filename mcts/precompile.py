@@ -56,7 +56,8 @@ def _report_failure(process: subprocess.Popen[str]) -> None:
 
 
 def _search_once(kind: Any) -> None:
-    search = Search(SearchSettings(kind=kind, num_simulations=2), batch_size=2, num_actions=2)
+    settings = SearchSettings(kind=kind, num_simulations=2, winning_return=1.0)
+    search = Search(settings, batch_size=2, num_actions=2)
     zeros, logits = np.zeros(2, np.float32), np.zeros((2, 2), np.float32)
     search.begin(RootOutput(logits, zeros), np.ones((2, 2), np.bool_))
     while search.select() is not None:

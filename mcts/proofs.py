@@ -33,7 +33,9 @@ class Proofs(NamedTuple):
     length: IntArray
     """The number of moves until the end of the game, along the proof."""
     winning: float
-    """A return that no move can exceed."""
+    """The return of a won game. One move that reaches it proves a node."""
+    tolerance: float
+    """A return that is this close to `winning`, or to its negative, counts as equal to it."""
 
 
 @inlined
@@ -48,7 +50,10 @@ def edge_outcome(row: Row, proofs: Proofs, child: int) -> float:
     """Return the proved outcome of the move that leads to `child`, for its player; or NaN."""
     record = record_of(row.base, child)
     sign = -1.0 if row.floats[record + DISCOUNT] < 0 else 1.0
-    return float(row.floats[record + REWARD] + sign * proofs.outcome[child])
+    outcome = float(row.floats[record + REWARD] + sign * proofs.outcome[child])
+    if abs(abs(outcome) - proofs.winning) <= proofs.tolerance:
+        return math.copysign(proofs.winning, outcome)
+    return outcome
 
 
 @inlined
@@ -71,14 +76,34 @@ def best_proved(row: Row, proofs: Proofs, node: int) -> int:
 
 
 @inlined
+def is_ruled_out(row: Row, proofs: Proofs, child: int) -> bool:
+    """Return whether the move to a child of the root is proved to lose, or to trail another."""
+    outcome = edge_outcome(row, proofs, child)
+    if math.isnan(outcome):
+        return False
+    for slot in range(row.ints[record_of(row.base, 0) + NUM_CHILDREN]):
+        if edge_outcome(row, proofs, child_at(row, 0, slot)) > outcome:
+            return True
+    return outcome <= -proofs.winning
+
+
+@inlined
+def prove(row: Row, proofs: Proofs, node: int) -> int:
+    """Record a node's result if its children prove it, and return the child that does, or 0."""
+    best = best_proved(row, proofs, node)
+    if best != 0:
+        proofs.outcome[node] = edge_outcome(row, proofs, best)
+        proofs.length[node] = proofs.length[best] + 1
+    return best
+
+
+@inlined
 def settle(row: Row, proofs: Proofs, node: int) -> None:
     """Give a node its exact value, if its children prove it."""
-    best = best_proved(row, proofs, node)
+    best = prove(row, proofs, node)
     if best == 0:
         return
     floats = row.floats
     below = record_of(row.base, best)
-    proofs.outcome[node] = edge_outcome(row, proofs, best)
-    proofs.length[node] = proofs.length[best] + 1
     value = floats[below + REWARD] + floats[below + DISCOUNT] * floats[below + VALUE]
     floats[record_of(row.base, node) + VALUE] = value

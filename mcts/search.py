@@ -1,5 +1,7 @@
 """Batched search: `begin`, then `select` and `update` once per simulation, then `result`."""
 
+import math
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -18,11 +20,17 @@ from mcts.base import (
     SearchOutput,
     Selection,
 )
+from mcts.certainty import choose_certain
 from mcts.checks import check_integers, check_root_fault, check_roots, check_shape
 from mcts.policies import SearchSettings
 from mcts.rule import RuleCalls
 from mcts.threads import MIN_ROWS_PER_THREAD, RowThreads
 from mcts.tree import Tree, narrowest_dtype
+
+ROUNDING = 1e-5
+"""The relative error of an exact return, as a sum of scaled rewards in float32."""
+ESTIMATE_MARGIN = 0.1
+"""The fraction of a win by which a network may overshoot it, if no better result exists."""
 
 
 class Search:
@@ -226,6 +234,36 @@ class Search:
 
     def result(self) -> SearchOutput:
         """Return the root statistics in new arrays; may be called before the search is done."""
+        return self.prefer_certain(self._statistics())
+
+    def prefer_certain(self, output: SearchOutput) -> SearchOutput:
+        """Replace each `best_action` that a proved result overrules; see `winning_return`.
+
+        `result` does this. Call it again after choosing the actions in another way.
+        """
+        settings = self.settings
+        if settings.winning_return is None:
+            return output
+        winning = float(self._dtype.type(settings.winning_return))
+        tolerance = winning * max(settings.win_tolerance, ROUNDING)
+        margin = math.inf if settings.win_is_highest else winning * ESTIMATE_MARGIN
+        num_nodes = settings.num_simulations + 1
+        best = output.best_action.astype(np.int32)
+        choose_certain(
+            self.tree.arrays,
+            (winning, tolerance, margin),
+            settings.win_tolerance > 0,
+            self._has_chance,
+            np.empty(num_nodes, self._dtype),
+            np.zeros(num_nodes, np.int32),
+            output.policy,
+            output.qvalues,
+            best,
+        )
+        best_value = output.qvalues[np.arange(len(best)), best]
+        return replace(output, best_action=best, best_value=best_value)
+
+    def _statistics(self) -> SearchOutput:
         if not self._is_begun:
             raise RuntimeError(
                 "Call Search.begin before Search.result, and again after a failed update"

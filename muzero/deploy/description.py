@@ -10,6 +10,7 @@ from muzero.envs.interface import interface_settings
 from muzero.envs.normalization import LINEAR_RANGE
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.searches import search_settings
+from muzero.runtime.assembly.wins import with_wins
 
 MEANINGS = {
     "observation": "Frames concatenated along the first axis after the batch, oldest first. At the "
@@ -107,6 +108,7 @@ def describe(
 ) -> dict[str, Any]:
     """Returns the description of an agent's observations, actions and search, as JSON types."""
     config, spec = builder.config, builder.spec
+    search = search_settings(config.search, config.evaluation.num_simulations or None)
     parts = [] if spec.layout is None else spec.layout.slices()
     description: dict[str, Any] = {
         "format_version": 1,
@@ -139,7 +141,7 @@ def describe(
         "num_actions": spec.num_actions,
         "actions": asdict(spec.actions),
         "dynamics": config.search.dynamics,
-        "search": asdict(search_settings(config.search, config.evaluation.num_simulations or None)),
+        "search": asdict(with_wins(search, config, spec)),
     }
     if spec.state_layout is not None:
         spec.state_layout.describe_export(description)

@@ -83,6 +83,8 @@ class Afterstates(NamedTuple):
     shown: tuple[npt.NDArray[Any], FloatArray, BoolArray] | None = None
     """With `env.afterstates`: frames `[n, *F]` and rewards `[n]` for the players who moved, and
     where the move ended the game `[n]`."""
+    is_over: BoolArray | None = None
+    """`[n]` where the move ended the game before any chance event, if the simulator can tell."""
 
 
 class GameRules(Protocol):

@@ -298,7 +298,7 @@ class Actor:
             search.update(model.recurrent(selection))
             if is_due is not None and is_due():
                 break
-        output = self.noise.choose(search.settings, search.result(), legal)
+        output = self.noise.choose(search, legal)
         self._count(output)
         return Searched(root, legal, output, search.tree)
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from mcts import SearchOutput, SearchSettings, draw_noise, select_actions
+from mcts import Search, SearchOutput, SearchSettings, draw_noise, select_actions
 from mcts.base import BoolArray, FloatArray
 
 
@@ -35,13 +35,12 @@ class ChoiceNoise:
             return draw_noise(settings, legal, self._rng)
         return None
 
-    def choose(
-        self, settings: SearchSettings, output: SearchOutput, legal: BoolArray
-    ) -> SearchOutput:
-        """Return the search output with `best_action` set to the action to play."""
-        if self._draws_from_visits(settings):
+    def choose(self, search: Search, legal: BoolArray) -> SearchOutput:
+        """Return the search's result with `best_action` set to the action to play."""
+        output = search.result()
+        if self._draws_from_visits(search.settings):
             chosen = select_actions(output, legal, self._scale, self._rng)
-            return replace(output, best_action=chosen)
+            return search.prefer_certain(replace(output, best_action=chosen))
         return output
 
     def _draws_from_visits(self, settings: SearchSettings) -> bool:

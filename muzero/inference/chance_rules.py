@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from mcts.base import FloatArray, IntArray, ModelOutput, Selection
+from mcts.base import BoolArray, FloatArray, IntArray, ModelOutput, Selection
 from muzero.accel.interface import too_many_nodes
 from muzero.envs.states import ChanceRules, State
 from muzero.inference.local import LocalModel
@@ -22,7 +22,8 @@ class ChanceRulesModel(NetworkRulesModel):
     An action leads to a chance node with the simulator's outcome probabilities as prior, as
     `mcts.chance` describes. The node's initial value comes from the network's value of the
     afterstate if the simulator shows afterstates (`env.afterstates`), and otherwise from the mean
-    over the next states.
+    over the next states. An action that ends the game before any chance event also has that value
+    as its reward, and a discount of 0, which marks its result as certain.
 
     Args:
         num_samples: Largest number of next states in that mean. If there are more outcomes, it uses
@@ -74,7 +75,11 @@ class ChanceRulesModel(NetworkRulesModel):
                 edges.append(edge)
                 states.append(parent)
         if edges:
-            value[edges], probabilities = self._act(_part(selection, np.array(edges)), states)
+            acted = np.array(edges)
+            value[edges], probabilities, is_over = self._act(_part(selection, acted), states)
+            if is_over is not None:
+                ended = acted[is_over]
+                reward[ended], discount[ended] = value[ended], 0.0
             if probabilities is not None:
                 with np.errstate(divide="ignore"):
                     logits[edges, : self.rules.num_outcomes] = np.log(probabilities)
@@ -86,10 +91,15 @@ class ChanceRulesModel(NetworkRulesModel):
 
     def _act(
         self, selection: Selection, states: Sequence[State]
-    ) -> tuple[FloatArray, FloatArray | None]:
-        """Create afterstates; return their Q-values `[n]` and probabilities `[n, C]`, if needed."""
+    ) -> tuple[FloatArray, FloatArray | None, BoolArray | None]:
+        """Create afterstates.
+
+        Returns:
+            Their Q-values `[n]`, their probabilities `[n, C]` if needed, and `Afterstates.is_over`.
+        """
         if self._preview is not None:
-            return self._qvalues(*self._preview(states, selection.action.tolist())), None
+            frames, reward, is_over = self._preview(states, selection.action.tolist())
+            return self._qvalues(frames, reward, is_over), None, is_over
         after = self.rules.act(states, selection.action.tolist())
         rows, nodes = selection.row, selection.node
         for row, node, state in zip(rows.tolist(), nodes.tolist(), after.states, strict=True):
@@ -98,9 +108,10 @@ class ChanceRulesModel(NetworkRulesModel):
             self._stacks[rows, nodes] = self._stacks[rows, selection.parent]
         if after.shown is None:
             probabilities = self.rules.probabilities(after.states)
-            return self._mean_over_outcomes(selection, after.states, probabilities), probabilities
-        qvalue = self._qvalues(*after.shown)
-        return qvalue, self.rules.probabilities(after.states) if self._visits_outcomes else None
+            qvalue = self._mean_over_outcomes(selection, after.states, probabilities)
+            return qvalue, probabilities, after.is_over
+        chances = self.rules.probabilities(after.states) if self._visits_outcomes else None
+        return self._qvalues(*after.shown), chances, after.is_over
 
     def _qvalues(
         self, frames: npt.NDArray[Any], reward: FloatArray, is_over: npt.NDArray[np.bool_]

@@ -32,6 +32,9 @@ def test_settings_match_names_and_defaults_of_search_config():
     # Early stopping is only for evaluation, and the environment determines the chance outcomes.
     assert settings.pop("stop_early") is EvaluationConfig().stop_early
     assert settings.pop("num_chance_outcomes", 0) == 0
+    # It also determines what a win is, which standalone users give only if they want proofs.
+    wins = [settings.pop(name) for name in ("winning_return", "win_tolerance", "win_is_highest")]
+    assert wins == [None, 0.0, True]
     # Standalone users of the search keep the original default, the mean over visits.
     assert (settings.pop("chance_value"), config.chance_value) == ("mean", "expected")
     for name, default in settings.items():

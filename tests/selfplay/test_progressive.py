@@ -10,6 +10,7 @@ from muzero.config.compose import compose
 from muzero.metrics import read_rows
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.searches import search_settings
+from muzero.runtime.assembly.wins import with_wins
 from muzero.runtime.fleet.messages import SELFPLAY
 from muzero.runtime.fleet.models import OwnModels
 from muzero.runtime.fleet.shard import ReplayShard
@@ -77,14 +78,17 @@ def test_stage_matches_a_search_configured_for_its_budget(options, learner_step,
 def test_sequential_halving_uses_the_stage_budget(number):
     """With equal roots and noise, the results equal those of a `Search` sized for `number`."""
     selfplay = make("search.num_simulations=20")
-    search_config = Builder.of(compose([*SMALL])).config.search
+    builder = Builder.of(compose([*SMALL]))
     noise = np.random.default_rng(3).gumbel(size=selfplay.legal.shape).astype(np.float32)
     root, legal = selfplay.model.roots(selfplay.observation), selfplay.legal
     rows = len(legal)
     large = run(
         selfplay.search, selfplay.model, root, legal, noise, num_simulations=np.full(rows, number)
     )
-    small_search = Search(search_settings(search_config, number), batch_size=rows, num_actions=9)
+    settings = with_wins(
+        search_settings(builder.config.search, number), builder.config, builder.spec
+    )
+    small_search = Search(settings, batch_size=rows, num_actions=9)
     alone = run(small_search, selfplay.model, root, legal, noise)
     for name in ("visits", "policy", "value", "qvalues", "best_action", "best_value", "depth"):
         np.testing.assert_array_equal(getattr(large, name), getattr(alone, name), err_msg=name)

@@ -66,12 +66,13 @@ class OpenSpielRules:
     def act(self, states: Sequence[pyspiel.State], actions: Sequence[int]) -> Afterstates:
         """Plays the legal `actions[n]` from `states[n]`, up to the chance event."""
         afterstates = self._afterstates(states, actions)
+        is_over = np.array([after.state.is_terminal() for after in afterstates], np.bool_)
         if not self._shows_afterstates:
-            return Afterstates(afterstates)
+            return Afterstates(afterstates, None, is_over)
         children, movers, _ = zip(*afterstates, strict=True)
-        is_over = np.array([child.is_terminal() for child in children])
         frames = self._frames.afterstate_frames(children, np.array(movers, np.int32))
-        return Afterstates(afterstates, (frames, self._rewards(afterstates, is_over), is_over))
+        shown = frames, self._rewards(afterstates, is_over), is_over
+        return Afterstates(afterstates, shown, is_over)
 
     def probabilities(self, afterstates: Sequence[_Afterstate]) -> FloatArray:
         """Returns the `[n, C]` outcome probabilities; without a chance event, outcome 0 has 1."""

@@ -55,6 +55,7 @@ from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known
 from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.assembly.seeds import Role, role_number, role_seed
 from muzero.runtime.assembly.simulator import check_simulator
+from muzero.runtime.assembly.wins import with_wins
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.searching import MoveSearcher
 from muzero.selfplay.seats import SeatPlay
@@ -205,6 +206,9 @@ class Builder:
             config.selfplay.num_simulations, forced_playouts=config.search.forced_playouts
         )
         settings = replace(settings, max_depth=config.selfplay.max_depth or settings.max_depth)
+        # A single player who always took the best result known so far would find no better one.
+        if self.spec.num_players == 2:
+            settings = with_wins(settings, config, self.spec)
         searcher: tuple[SearchModel | ModelPair, Search | SearchPair]
         if model is None:
             searcher = self.searcher(num_games, settings)
@@ -402,7 +406,7 @@ class Builder:
     ) -> Agent:
         return Agent(
             model,
-            settings,
+            settings and with_wins(settings, self.config, self.spec),
             num_actions=self.spec.num_actions,
             batch_size=batch_size,
             num_threads=self.config.search.num_threads,

@@ -10,6 +10,7 @@ from muzero.evaluation.play_search import PlaySearch
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, SearchModel
 from muzero.network.base import ILLEGAL_PENALTY
+from muzero.runtime.assembly.wins import has_chance, pays_only_at_end, with_wins
 
 DEFAULT_LEAVES = 16
 EXPLORATION = 0.625
@@ -29,7 +30,7 @@ def play_leaves(config: Config, spec: EnvSpec, num_chance_outcomes: int) -> int:
         ValueError: It is above 0, and the game or the search of this run does not support it.
     """
     count = config.evaluation.play_leaves
-    reason = _why_unsupported(config, spec, has_chance=num_chance_outcomes > 0)
+    reason = _why_unsupported(config, spec, has_chance_nodes=num_chance_outcomes > 0)
     if count is None:
         return 0 if reason else DEFAULT_LEAVES
     if count and reason:
@@ -56,7 +57,7 @@ def play_search(config: Config, spec: EnvSpec, model: SearchModel, num_leaves: i
     has_rules = isinstance(model, NetworkRulesModel)
     leaves = LeafSettings(
         num_leaves=num_leaves,
-        proves=has_rules,
+        proves=has_rules and not has_chance(config),
         winning_return=furthest if is_bounded and _bounds_every_position(config) else math.inf,
         prior_temperature=PRIOR_TEMPERATURE,
         backup_sharpness=BACKUP_SHARPNESS / reach,
@@ -64,14 +65,14 @@ def play_search(config: Config, spec: EnvSpec, model: SearchModel, num_leaves: i
         # A learned model's results for illegal moves are arbitrary, and often look like wins.
         max_logit_gap=math.inf if has_rules else ILLEGAL_PENALTY / 2,
     )
-    return PlaySearch(model, settings, leaves, spec.num_actions)
+    return PlaySearch(model, with_wins(settings, config, spec), leaves, spec.num_actions)
 
 
-def _why_unsupported(config: Config, spec: EnvSpec, *, has_chance: bool) -> str | None:
+def _why_unsupported(config: Config, spec: EnvSpec, *, has_chance_nodes: bool) -> str | None:
     """Returns what rules out `evaluation.play_leaves`, if anything does."""
     reasons = {
         "the game does not have two players who take turns": spec.num_players != 2,
-        "the game has chance": has_chance,
+        "the game has chance": has_chance_nodes,
         "the search samples its actions": spec.actions.num_samples > 0,
         "search.max_depth limits the search": config.search.max_depth is not None,
         "search.revisit_cost is set": bool(config.search.revisit_cost),
@@ -82,8 +83,4 @@ def _why_unsupported(config: Config, spec: EnvSpec, *, has_chance: bool) -> str 
 
 def _bounds_every_position(config: Config) -> bool:
     """OpenSpiel bounds the return of a whole game; with points, the rest of one can exceed that."""
-    if not isinstance(config.env, OpenSpielConfig):
-        return True
-    from muzero.envs.open_spiel.loading import load_game
-
-    return bool(load_game(config.env).get_type().reward_model.name == "TERMINAL")
+    return not isinstance(config.env, OpenSpielConfig) or pays_only_at_end(config)
