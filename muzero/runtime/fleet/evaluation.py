@@ -11,7 +11,7 @@ class EvaluationByActor(Evaluation):
     """Evaluates in an actor that starts on first use.
 
     An opponent that cannot be loaded is an error of that actor. If the actor is lost, its
-    evaluation is skipped.
+    evaluation is repeated unless a newer one is queued, so an error that recurs ends the run.
     """
 
     def __init__(self, actors: ActorManager) -> None:
@@ -43,4 +43,4 @@ class EvaluationByActor(Evaluation):
         try:
             self._outcome = await self._actors.ask(actor, "evaluate", evaluated, seconds=math.inf)
         except ActorLost:
-            self._working = None
+            self._working, self._waiting = None, self._waiting or task
