@@ -3,7 +3,6 @@
 Shapes: `B` positions, `A` actions, `*O` shape of an observation.
 """
 
-import logging
 import math
 import time
 from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -45,8 +44,6 @@ __all__ = [
     "Positions",
     "Translator",
 ]
-
-logger = logging.getLogger(__name__)
 
 
 class BatchedAgent(Protocol):
@@ -149,7 +146,6 @@ class Agent:
         """Those of the adapter, whose `positions` then also takes the names of the episodes."""
         self._memories: dict[Hashable, Memory] = {}
         self._actions = actions
-        self._has_warned = False
 
     @property
     def check_observation(self) -> Callable[[npt.NDArray[Any]], None] | None:
@@ -213,6 +209,7 @@ class Agent:
                 observation, unless it is from `make_env`. The search steps copies of it.
             seconds: The time to search for. In the search for play, it replaces the number
                 of simulations, up to 10,000. Other searches also end at their usual number.
+                Compiling or loading the search in the first such call does not count.
 
         Raises:
             ValueError: The position is not from the agent's environment or has no legal action.
@@ -238,6 +235,8 @@ class Agent:
             raise ValueError("there is no legal action here: the episode is over")
         observation = self.frames.see(seen.observation[0])
         (memory,) = self._recall([None])
+        if seconds is not None:
+            deadline += self.actor.warm_up(observation, legal, seen.states)
         decision = self.actor.decide(
             observation,
             legal,
@@ -287,8 +286,12 @@ class Agent:
             to_play: `[B]` players to move, for raw observations of a two-player game.
             episodes: `[B]` a distinct name for the episode of each position, such as its number.
                 With `search.revisit_cost`, the agent then avoids the states that it saw earlier in
-                that episode, until `reset`. With `env.previous_action`, it keeps their histories.
-                With `evaluation.graph_simulations`, it keeps their plans.
+                that episode, until `reset`. With `evaluation.graph_simulations`, it keeps their
+                plans, instead of planning again at every move.
+
+        Raises:
+            ValueError: `episodes` is missing, but the agent tracks sprites or observes its previous
+                actions (`env.previous_action`), for which it keeps each episode's history.
         """
         seen, legal = self._read(observation, legal, states, to_play, episodes)
         observation, states = seen.observation, seen.states
@@ -392,19 +395,10 @@ class Agent:
         states: Sequence[State] | None,
         episodes: Sequence[Hashable] | None = None,
     ) -> tuple[ActionArray, FloatArray]:
-        if (
-            episodes is None
-            and self.translator
-            and self.actor.follows_plans
-            and not self._has_warned
-        ):
-            self._has_warned = True
-            logger.warning(
-                "this agent plans whole episodes, so it must know which positions belong together. "
-                "It now uses the weaker tree search; call agent.choose, or name the episodes in "
-                "agent.act(..., episodes=...)"
-            )
         memories = None if episodes is None else self._recall(episodes)
+        if memories is None and self.translator and self.actor.follows_plans:
+            # The tree search would not solve a puzzle, so each position gets a new plan.
+            memories = [Memory() for _ in legal]
         decision = self.actor.decide(observation, legal, states, memories)
         decision.record(memories)
         return decision.actions, decision.values

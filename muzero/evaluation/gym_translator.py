@@ -4,7 +4,6 @@ They convert the environment's observations and actions to and from the trainer'
 positions, `*O` shape of an observation as the network sees it.
 """
 
-import warnings
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any
 
@@ -23,7 +22,7 @@ from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.parts import encode_action
 from muzero.envs.gym.pettingzoo import adapted
 from muzero.envs.gym.wrappers import RepeatedActions, layers, repeated
-from muzero.envs.interface import FOUND_HISTORY, saved_interface, takes_single_frames
+from muzero.envs.interface import takes_single_frames
 from muzero.envs.stacking import as_stacks
 from muzero.envs.states import STATE, RunningEnv, State
 from muzero.evaluation.histories import Histories
@@ -49,7 +48,6 @@ class GymTranslator:
         self._action_repeat, self._num_states = config.action_repeat, 0
         self._sees_actions = bool(config.previous_action)
         self._num_stacked = stacked = config.num_stacked_frames
-        self._found_history = FOUND_HISTORY in saved_interface(config)
         self._takes_single = takes_single_frames(config)
         self.histories = Histories(stacked)
         channels, *board = self._frames.frame_shape
@@ -143,20 +141,15 @@ class GymTranslator:
 
     def _with_history(self, given: Any, episodes: Sequence[Hashable] | None) -> Positions:
         if episodes is None or self._two_players:
-            problem = (
+            raise ValueError(
                 "this agent also observes its previous actions (env.previous_action), which a "
                 "batch of observations does not include; play each episode with agent.choose, or "
                 "with one player, name the episodes in agent.act(..., episodes=...)"
             )
-            if not self._found_history:
-                raise ValueError(problem)
-            # Such a call was valid for this run's command until runs began to find hidden state.
-            warnings.warn(f"{problem}. It now plays without a history, and badly", stacklevel=5)
-        histories = self.histories if episodes is not None else Histories(self._num_stacked)
-        names = range(len(given)) if episodes is None else episodes
+        histories = self.histories
         stacks = [
             histories.see(name, self._frame(observation, 0, histories.action(name)))
-            for name, observation in zip(names, given, strict=True)
+            for name, observation in zip(episodes, given, strict=True)
         ]
         return Positions(np.concatenate(stacks, dtype=self._frames.frame_dtype), self._legal(given))
 

@@ -3,7 +3,6 @@
 Shapes: `B` positions, `H, W` screen size, `S` numbers of a frame.
 """
 
-import warnings
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any
 
@@ -61,21 +60,21 @@ class TrackingTranslator:
     def positions(
         self, given: Any, to_play: Any = None, episodes: Sequence[Hashable] | None = None
     ) -> Positions:
-        """Converts the latest screens of `B` episodes. Frames `[B, S]` pass unchanged."""
+        """Converts the latest screens of `B` episodes. Frames `[B, S]` pass unchanged.
+
+        Raises:
+            ValueError: Screens come without `episodes`, so their motion is unknown.
+        """
         if isinstance(given, np.ndarray) and given.shape[1:] == self._spec.frame_shape:
             return Positions(given)
+        if episodes is None:
+            raise ValueError(
+                "this agent tracks sprites from step to step, so it must know which screens belong "
+                "together; play each episode with agent.choose, or name the episodes in "
+                "agent.act(..., episodes=...). env.sprites=false trains an agent on pixels"
+            )
         seen = self._gym.positions(given) if self._gym else Positions(given)
         histories = self.histories
-        if episodes is None:
-            # Such a call was valid for this run's command while images were read as pixels.
-            warnings.warn(
-                "this agent tracks sprites from step to step; play each episode with agent.choose, "
-                "or name the episodes in agent.act(..., episodes=...). It now sees no motion, and "
-                "plays badly",
-                stacklevel=4,
-            )
-            histories = TrackedHistories(self._layout)
-            episodes = range(len(seen.observation))
         frames = [
             histories.track(name, self._screens(image), self._number(histories.action(name)))
             for name, image in zip(episodes, seen.observation, strict=True)

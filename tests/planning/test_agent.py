@@ -79,10 +79,13 @@ def test_distrust_stated_simulations_or_the_rules_select_the_tree(options):
     assert sum(agent.choose(*agent.make_env().reset()).visits.values()) == 64
 
 
-def test_unnamed_episodes_get_a_warning(caplog):
+def test_unnamed_episodes_are_planned_again_at_every_move():
     agent = agent_of()
-    agent.act([agent.make_env().reset()[0]])
-    assert "episodes=" in caplog.text
+    env = agent.make_env()
+    observation, _ = env.reset(seed=0)
+    for _ in range(SHORTEST):
+        observation, _, is_solved, _, _ = env.step(agent.act([observation])[0])
+    assert is_solved
 
 
 def test_plans_outlast_the_graphs_that_memory_cannot_hold(monkeypatch):

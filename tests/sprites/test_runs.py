@@ -110,7 +110,7 @@ def test_an_agent_computes_the_frames_of_training_from_screens(run):
                 assert batched.act([image], episodes=[seed]) == [action]
                 np.testing.assert_array_equal(seen[-2:], [step.frame] * 2)
                 image, step = env.step(action)[0], training.step(np.array([action + 1]))
-    with pytest.warns(UserWarning, match="sees no motion"):
+    with pytest.raises(ValueError, match="name the episodes"):
         batched.act([image])
 
 

@@ -105,9 +105,9 @@ def test_batch_of_named_episodes_has_the_inputs_of_single_ones(run, monkeypatch)
     np.testing.assert_array_equal(np.concatenate(one), np.stack(many)[:, 1])
 
 
-def test_batch_without_episodes_still_gets_actions_and_a_warning(run):
-    with pytest.warns(UserWarning, match="name the episodes"):
-        assert run.agent().act(np.zeros((3, 2), np.float32)).shape == (3,)
+def test_batch_without_episodes_is_rejected(run):
+    with pytest.raises(ValueError, match="name the episodes"):
+        run.agent().act(np.zeros((3, 2), np.float32))
 
 
 def test_history_is_logged_and_survives_export_and_warm_start(run, tmp_path):
