@@ -84,5 +84,7 @@ runtime:
 evaluation:
   interval: 10_000
   games: 32
+  # Without noise, an agent can repeat one useless move for a whole game.
+  noise: null
   # Whole games of 108,000 frames.
   max_episode_steps: 27_000

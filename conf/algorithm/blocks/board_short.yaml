@@ -4,5 +4,7 @@ replay:
   # The last moves of a game have the largest errors.
   prioritized: true
   priority_exponent: 1.5
-  importance_exponent: 0.0
+  # Priorities bias the values, so the importance weights grow until they correct that fully.
+  importance_exponent: 0.1
+  final_importance_exponent: 1.0
   samples_per_insert: 1.5

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 SHORT_RUN = 3.0
 """In core minutes. Less gets two residual blocks."""
 FEW_MINUTES = 8.0
-"""In core minutes. Longer runs can afford uniform replay, whose values have no bias."""
+"""In core minutes. Longer runs can afford uniform replay, whose values never have a bias."""
 RARE_ENDS = 40
 """Moves of a random game. In shorter ones, uniform replay has enough ends."""
 FIRST_SEARCHES: Settings = {
