@@ -2,6 +2,7 @@
 
 import logging
 import math
+from collections import deque
 from collections.abc import Mapping
 
 import torch
@@ -19,6 +20,10 @@ logger = logging.getLogger(__name__)
 
 MAX_CLAMPED_FRACTION = 0.01
 """Fraction of a batch's targets that may be outside the support without a warning."""
+NUM_CHECKS = 20
+"""Checked batches, most of which have to be clamped before a run stops."""
+WIDENING = 4
+"""Factor by which the advised supports are wider."""
 
 
 def prediction_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[str, Tensor]:
@@ -89,31 +94,58 @@ def _variance(values: Tensor, mask: Tensor) -> Tensor:
     return masked_mean((values - masked_mean(values, mask)).square(), mask)
 
 
-class ClampWarning:
-    """Warns, once for each support, when too many targets are outside its range."""
+class ClampCheck:
+    """Warns once for each support that many targets are outside of, and stops if that lasts.
 
-    def __init__(self, network: MuZeroNetwork) -> None:
-        self._limits = {
-            "value": network.value_support.largest,
-            "reward": network.reward_support.largest,
-        }
+    Args:
+        stops: Whether lasting clamping is an error.
+    """
+
+    def __init__(self, network: MuZeroNetwork, *, stops: bool) -> None:
+        self._supports = {"value": network.value_support, "reward": network.reward_support}
+        self._unwarned = set(self._supports)
+        self._recent = {name: deque[bool](maxlen=NUM_CHECKS) for name in self._supports if stops}
+
+        # A predicted reward plus a predicted value can exceed every real return, and clamping
+        # corrects it.
         spec = network.spec
-        furthest = max(map(abs, spec.return_bounds or (math.inf,)))
-        if spec.num_players == 2 and furthest <= self._limits["value"]:
-            # A predicted reward plus a predicted value can exceed a win, and clamping corrects it.
-            del self._limits["value"]
+        if max(map(abs, spec.return_bounds or (math.inf,))) <= network.value_support.largest:
+            self._recent.pop("value", None)
+            if spec.num_players == 2:
+                self._unwarned.remove("value")
 
     def check(self, metrics: Mapping[str, float]) -> None:
-        """Checks the metrics of a step that computed all of them."""
-        for name in list(self._limits):
+        """Checks the metrics of a step that computed all of them.
+
+        Raises:
+            ValueError: Most of the last `NUM_CHECKS` batches had too many clamped targets.
+        """
+        for name in self._supports:
             fraction = metrics[f"{name}_clamped_fraction"]
-            if fraction > MAX_CLAMPED_FRACTION:
+            if fraction > MAX_CLAMPED_FRACTION and name in self._unwarned:
+                self._unwarned.remove(name)
                 logger.warning(
-                    "%.0f%% of a batch's %s targets lie beyond the support, which ends at %.3g "
-                    "(in training units), and are clamped to it. Start a run with a smaller "
-                    "env.reward_scale or a larger network.%s_support_max",
-                    100 * fraction,
-                    name,
-                    self._limits.pop(name),
-                    name,
+                    "%.0f%% of a batch's %s targets %s", 100 * fraction, name, self._problem(name)
                 )
+            if (recent := self._recent.get(name)) is None:
+                continue
+
+            # A reward is not an estimate, so even a rare one must fit.
+            recent.append(fraction > (MAX_CLAMPED_FRACTION if name == "value" else 0.0))
+            if len(recent) == NUM_CHECKS and sum(recent) > NUM_CHECKS // 2:
+                raise ValueError(
+                    f"Most batches have {name} targets that {self._problem(name)}. To continue "
+                    "with clamped targets instead, resume with learner.allow_clamping=true"
+                )
+
+    def _problem(self, name: str) -> str:
+        # Rewards and returns grow together. With as many atoms as before, all weights still fit.
+        wider = " ".join(
+            f"network.{each}_support_max={WIDENING * support.max:g}"
+            for each, support in self._supports.items()
+        )
+        return (
+            f"lie beyond the support, which ends at {self._supports[name].largest:.3g} (in "
+            "training units), so the agent cannot tell them apart. Start a new run with "
+            f"{wider}; with init_from, it keeps this run's weights"
+        )

@@ -14,7 +14,7 @@ from muzero.learner.context import Context
 from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part, ScalarLoss, two_hot_cross_entropy
 from muzero.learner.losses.policy import policy_loss
-from muzero.learner.losses.prediction_metrics import ClampWarning, prediction_metrics
+from muzero.learner.losses.prediction_metrics import ClampCheck, prediction_metrics
 from muzero.learner.losses.squared_error import squared_error, target_variance
 from muzero.learner.objective import Loss, Objective
 from muzero.network.base import Unrolled
@@ -25,7 +25,7 @@ class MuZeroObjective(Objective[Unrolled]):
 
     def __init__(self, context: Context, auxiliary: Mapping[str, AuxiliaryLoss]) -> None:
         super().__init__(context, auxiliary)
-        self._clamp_warning = ClampWarning(self.network)
+        self._clamp_check = ClampCheck(self.network, stops=not self.config.allow_clamping)
 
     def weights(self) -> dict[str, float]:
         """Returns the configured weights of the four heads."""
@@ -89,5 +89,5 @@ class MuZeroObjective(Objective[Unrolled]):
         return super().metrics(loss, inputs) | prediction_metrics(self.network, inputs, loss)
 
     def warn(self, metrics: Mapping[str, float]) -> None:
-        """Warns if many targets are outside the supports."""
-        self._clamp_warning.check(metrics)
+        """Warns if many targets are outside the supports, and raises ValueError if that lasts."""
+        self._clamp_check.check(metrics)
