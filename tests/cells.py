@@ -23,10 +23,11 @@ def row_of(name: str):
     return ALGORITHMS[name.split()[0]]
 
 
-def train(name: str, folder: Path, *settings: str) -> muzero.Run:
+def train(name: str, folder: Path, *settings: str, is_named: bool = True) -> muzero.Run:
     """Trains an algorithm on its example for a few steps, with finite losses."""
     row = row_of(name)
-    command = [*EXAMPLES[name].split(), f"algorithm={row.name}", *SMOKE, *_SHORT, *settings]
+    named = [f"algorithm={row.name}"] if is_named else []
+    command = [*EXAMPLES[name].split(), *named, *SMOKE, *_SHORT, *settings]
     run = muzero.train(*command, f"run_dir={folder}")
     losses = run.metrics.measured("learner/loss")[1]
     assert len(losses) > 0 and np.isfinite(losses).all()
@@ -47,7 +48,9 @@ def use(name: str, feature: str, folder: Path, plain: Path, *settings: str) -> m
         except AssertionError as failure:  # of the exit status; it holds the error message
             raise ValueError(str(failure)) from failure
         return muzero.Run(plain)
-    run = train(name, folder / "run", *words, *settings)
+    # A named algorithm would not give way to the latent model.
+    borrows = name in ALGORITHMS and feature in row_of(name).borrows
+    run = train(name, folder / "run", *words, *settings, is_named=not borrows)
     trained = algorithm_of(load_config(run.folder)).label
-    assert trained == ("latent" if feature in row_of(name).borrows else row_of(name).name)
+    assert trained == ("latent" if borrows else row_of(name).name)
     return run

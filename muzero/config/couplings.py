@@ -48,6 +48,11 @@ COUPLINGS = {
     "selfplay_search": Coupling(
         SEARCH_SIZE, "self-play of action values uses that search too", needs_change=True
     ),
+    "layout_search": Coupling(
+        ("search.num_simulations", "search.max_depth"),
+        "with a single-player layout, self-play and evaluation use that search",
+        needs_change=True,
+    ),
     "local": Coupling(
         ("runtime", "runtime.kind", "runtime.overlap", "selfplay.weights_interval"),
         "no fleet is chosen for spare cores",

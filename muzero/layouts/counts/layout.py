@@ -134,7 +134,7 @@ class Counts(Layout):
             )
         if config.search.dynamics == "learned" or config.init_from or self.is_one_hot:
             return None
-        return "a plain MLP is faster with the rules, and reads counts as well"
+        return "a plain MLP is faster with the rules; algorithm=muzero selects it anyway"
 
     @classmethod
     def fit(cls, command: Command, task: TaskDescription) -> Command:

@@ -87,9 +87,14 @@ def candidates(command: Command) -> list[Candidate]:
     if reason := why_seats(config.env):
         if not given.keys() & {"env.seats", "algorithm"}:
             return [Candidate("seats", f"{reason} (see docs/games.md)")]
+        if "env.seats" not in given:
+            raise ValueError(
+                f"algorithm={given['algorithm']} cannot train {config.env.name}: {reason}, so its "
+                "agent would be exploitable. Use algorithm=seats, or add env.seats=false to train "
+                "it as a board game anyway"
+            )
         logger.warning(
-            "%s: %s, which needs algorithm=seats (env.seats=true); as a board game, the agent is "
-            "exploitable, and a search with the rules sees hidden moves",
+            "%s: %s, which needs algorithm=seats; with env.seats=false, the agent is exploitable",
             config.env.name,
             reason,
         )
@@ -148,13 +153,14 @@ def fit_algorithm(command: Command, options: Sequence[Candidate], own: Sequence[
     chosen = best.command
     for name, reason in passed_over.items():
         used = algorithm_of(best.command.config).name
-        logger.warning("Using algorithm=%s instead of %s, because %s", used, name, reason)
-        chosen = _passed_over(chosen, name, f"{reason}; remove that from the command to get it")
+        chosen = chosen.warn(f"Using algorithm={used} instead of {name}, because {reason}")
+        chosen = _passed_over(chosen, name, reason, "; remove that from the command to get it")
     return chosen
 
 
-def _passed_over(command: Command, name: str, reason: str) -> Command:
-    return command.fall_back(f"algorithm={name} is not used, because {reason}")
+def _passed_over(command: Command, name: str, reason: str, advice: str = "") -> Command:
+    command = replace(command, passed_over={name: reason, **command.passed_over})
+    return command.fall_back(f"algorithm={name} is not used, because {reason}{advice}")
 
 
 def _is_open(group: str, option: str) -> bool:

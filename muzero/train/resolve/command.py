@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -63,6 +63,8 @@ class Command:
     """Its settings that the algorithm does not support in this task."""
     warnings: tuple[str, ...] = ()
     fallbacks: tuple[str, ...] = ()
+    passed_over: Mapping[str, str] = field(default_factory=dict)
+    """The preferred algorithms that it does not get, each with a clause that says why."""
     will_start: bool = False
     """Whether this process will run it, and not only show its plan."""
 

@@ -93,7 +93,7 @@ def fit(command: Command) -> Command:
         per_sample = command.config.reanalyze.imagined_per_sample / USES_PER_TARGET
         settings["reanalyze.max_share"] = reanalyze_share(command.config, per_sample)
     command = command.choose(settings, "training tries actions once each, in many positions")
-    command = fit_data_flow(fit_simulations(command), spec)
+    command = fit_data_flow(fit_simulations(_keep_stated_search(command)), spec)
     if layout.has_binary_states:
         command = fit_graph_search(command, task)
 
@@ -105,6 +105,17 @@ def fit(command: Command) -> Command:
     return command.reject("network.encoder", "env.normalize_observations").with_derived(
         as_entry(layout)
     )
+
+
+def _keep_stated_search(command: Command) -> Command:
+    """Removes the roles' own simulations and depth, which would hide those of the command."""
+    is_asked_for = command.given.keys() & {"search", *COUPLINGS["layout_search"].triggers}
+    if not is_asked_for or (coupled := command.coupled("layout_search")) is None:
+        return command
+    names = ["selfplay.max_depth"]
+    if command.changes("search.num_simulations"):
+        names += ["selfplay.num_simulations", "evaluation.num_simulations"]
+    return coupled.choose(dict.fromkeys(names), "null uses the command's search")
 
 
 def _fit_transition(command: Command) -> Command:

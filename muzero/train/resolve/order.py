@@ -4,7 +4,7 @@
     config = defaults < algorithm(task) < settings(task, budget, hardware) < command
 
 `adapt` adds overrides to the command. The caller then validates the config, and `complete` fills in
-the settings that are still null. An explicit setting always wins.
+the settings that are still null. An explicit setting holds, or the command fails (`explicit`).
 """
 
 import logging
@@ -29,6 +29,7 @@ from muzero.train.resolve.command import (
     given_settings,
     unset,
 )
+from muzero.train.resolve.explicit import Explicit, check_algorithm, option_settings
 from muzero.train.resolve.recipe_scales import inherited_scales
 
 logger = logging.getLogger(__name__)
@@ -51,6 +52,7 @@ class Resolver:
         self._joins_cluster = joins_cluster
         self._observe = observe
         self._probe = Probe()
+        self._explicit: Explicit | None = None
 
     def adapt(self, config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:
         """Returns a new run's config with the settings for its task, source, budget and data.
@@ -76,6 +78,9 @@ class Resolver:
         )
 
         self._probe = Probe()
+        self._explicit = None
+        typed = overrides
+        config, recompose = self._with_options(config, overrides, recompose)
         config, recompose = self._with_cluster(config, recompose)
         own = given_settings(algorithm.without_task_recipe(config, overrides))
         options = algorithm.candidates(Command(config, own, recompose, self._probe))
@@ -96,6 +101,7 @@ class Resolver:
         plain = Command(config, given_settings(overrides), recompose, self._probe, recipe)
         plain = replace(plain, will_start=self._joins_cluster)
         command = algorithm.fit_algorithm(plain, options, list(own))
+        check_algorithm(command, typed)
         check_backbone(command.config, overrides)
         command = memory.fit_memory(command)
         for warning in command.warnings:
@@ -106,9 +112,12 @@ class Resolver:
             so_far = replace(command, choices=command.choices[:count]) if self._observe else command
             self._report(so_far.config, choice)
 
+        # The choices so far were composed below the command. Later ones replace values.
+        self._explicit = Explicit(typed, command.config)
         chosen = as_overrides(command.chosen)
+        stated = [*as_overrides(option_settings(given_settings(typed))), *overrides]
         config = recorded.fit_to_data(
-            command.config, overrides, lambda more: command.recompose(chosen + more)
+            command.config, stated, lambda more: command.recompose(chosen + more)
         )
         self._report(config, Choice({}, "they suit the recorded data"))
         return _with_guesses(config, command)
@@ -119,6 +128,16 @@ class Resolver:
 
         with showing_progress(config.env.name):
             return Completion(config, self._probe, self._report).run()
+
+    def _with_options(
+        self, config: Config, overrides: Sequence[str], recompose: Recompose
+    ) -> tuple[Config, Recompose]:
+        """Gives the command's group options precedence over presets and automatic choices."""
+        if not (settings := as_overrides(option_settings(given_settings(overrides)))):
+            return config, recompose
+        config = recompose(settings)
+        self._report(config, Choice({}, "the command's options set them"))
+        return config, lambda more: recompose([*more, *settings])
 
     def _with_cluster(self, config: Config, recompose: Recompose) -> tuple[Config, Recompose]:
         """Adds the hardware of the cluster, if the command names one but not its hardware."""
@@ -140,6 +159,8 @@ class Resolver:
         return config, lambda more: recompose([*as_overrides(counted), *more])
 
     def _report(self, config: Config, choice: Choice) -> None:
+        if self._explicit is not None:
+            self._explicit.check(config, choice)
         if named := {"algorithm": choice.algorithm} if choice.algorithm else choice.settings:
             extra = None if choice.algorithm else DETAIL
             logger.info("Using %s: %s", " ".join(as_overrides(named)), choice.reason, extra=extra)

@@ -135,7 +135,8 @@ def _fit_network(command: Command, task: TaskDescription) -> Command:
 
     layout = task.found
     reason = task.misfits[0] if task.misfits else task.evidence["layout"]
-    if layout and (reason := layout.why_not_chosen(config, task) or "") == "":
+    is_named = command.given.get("algorithm") == "muzero"
+    if layout and (is_named or (reason := layout.why_not_chosen(config, task) or "") == ""):
         return layout.fit(command, task)
     if "network" in command.given:
         return command.reject("env.ownership", "network")
