@@ -14,6 +14,8 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+MAX_SIDE = 32
+"""Of a grid of cells. A larger array is an image."""
 _ALIGNMENT = 4
 """Packed parts start at multiples of this many bytes, so that float32 views are aligned."""
 
@@ -82,6 +84,13 @@ class FrameLayout:
 
     def _padded(self, length: int) -> int:
         return length + (-length % _ALIGNMENT if self.is_packed else 0)
+
+
+def array_sides(frame_shape: tuple[int, ...], layout: FrameLayout | None) -> tuple[int, ...]:
+    """Returns the rows and columns of a frame's largest part that has both; () if none has."""
+    shapes = [frame_shape] if layout is None else [part.shape for part in layout.parts]
+    sides = [shape[-2:] for shape in shapes if len(shape) > 1 and min(shape[-2:]) > 1]
+    return max(sides, key=prod, default=())
 
 
 def frame_values(layout: FrameLayout | None, frames: npt.NDArray[Any]) -> npt.NDArray[Any]:

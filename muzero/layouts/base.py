@@ -145,7 +145,10 @@ class Layout:
 
     @classmethod
     def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
-        """Returns why the spaces or the settings rule the layout out, without playing."""
+        """Returns why the spaces or the settings rule the layout out, without playing.
+
+        An empty reason rules it out without a mention in the log.
+        """
         if config.env.kind != "gym":
             return "the task is not a Gymnasium environment"
         if spec.actions.is_row:

@@ -2,7 +2,7 @@
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.runtime import RayRuntimeConfig
-from muzero.config.schema import Config
+from muzero.config.schema import Config, EvaluationConfig, SelfPlayConfig
 from muzero.envs.interface import FALLBACKS, saved_interface
 from muzero.network.base import MuZeroNetwork
 from muzero.runtime.assembly.components import Builder
@@ -14,7 +14,7 @@ _LABEL_WIDTH = 11
 
 
 def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
-    """Returns the task, the algorithm, the network, the budget and the hardware of a run."""
+    """Returns the task, the algorithm, the search, the network, the budget and the hardware."""
     config = builder.config
     spec = builder.spec
     actions = spec.actions.described(spec.num_actions)
@@ -22,6 +22,7 @@ def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
     if spec.state_layout is not None:
         lines["layout"] = spec.state_layout.summary
     lines["algorithm"] = _algorithm(config)
+    lines["search"] = _search(config)
     if fallbacks := saved_interface(config.env).get(FALLBACKS):
         lines["fallback"] = f"\n{'fallback:':<{_LABEL_WIDTH}}".join(fallbacks)
     return lines | {
@@ -77,6 +78,33 @@ def _algorithm(config: Config) -> str:
         remedy = "network.latent_steps=3" if has_latent_form else "a lower reanalyze.min_trust"
         parts.append(f"without search in training ({remedy} adds it)")
     return ", ".join(parts)
+
+
+def _search(config: Config) -> str:
+    """Describes the search that each role really gets."""
+    if not algorithm_of(config).supports("search"):
+        return "none; the agent has no model or search, and samples moves from its policy"
+
+    search = config.search
+    selfplay = config.selfplay
+    roles = {"evaluation": _effort(config, config.evaluation, search.max_depth)}
+    if not config.data.offline:
+        depth = selfplay.max_depth or search.max_depth
+        roles = {"self-play": _effort(config, selfplay, depth)} | roles
+    efforts = ", ".join(f"{effort} in {role}" for role, effort in roles.items())
+    if config.network.has_action_values:
+        return (
+            "the agent has no model or search as in MuZero; a one-step model only corrects its "
+            f"action values ({efforts})"
+        )
+    return f"{search.kind}, {efforts}"
+
+
+def _effort(config: Config, role: SelfPlayConfig | EvaluationConfig, depth: int | None) -> str:
+    if role.graph_simulations:
+        return f"a graph of up to {role.graph_simulations:,} moves"
+    count = config.search.num_simulations if role.num_simulations is None else role.num_simulations
+    return f"{count} simulations" + (f" of depth {depth}" if depth else "")
 
 
 def _budget(config: Config) -> str:

@@ -76,6 +76,14 @@ def test_self_play_reports_a_value_that_first_appears_in_training(monkeypatch, c
     assert "part 'clock' at [0] takes the values 0 and 0.25" in caplog.text
 
 
+def test_training_stops_at_a_misread_cell():
+    made = builder(walk("codes"))
+    check = ConversionCheck(made.spec, has_learned_model=True, stops=True)
+    check(np.full((1, 1, 4, 4), 5, np.uint8))
+    with pytest.raises(ValueError, match=r"values 5 and 6.*selfplay\.allow_misreading=true"):
+        check(np.full((1, 1, 4, 4), 6, np.uint8))
+
+
 def test_board_levels_that_the_network_would_merge_stay_numbers():
     frames = np.float32([[0, 1e-6, 2e-6] * 3])
     planes = split_levels(np.arange(9).reshape(1, 3, 3), frames)

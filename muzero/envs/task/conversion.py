@@ -1,4 +1,4 @@
-"""Warns of observations that a description from random play cannot represent.
+"""Reports observations that a description from random play cannot represent.
 
 Shapes: `B` observations, `V` numbers in a frame.
 """
@@ -48,6 +48,8 @@ class Fault(NamedTuple):
     """Continues a sentence whose subject is the number."""
     place: tuple[str, str] | None = None
     """The part and the position in it, if they do not follow from `entry`."""
+    is_misread: bool = False
+    """Whether a cell is read as another one. Otherwise a number is only rounded."""
 
 
 class ConversionCheck:
@@ -55,10 +57,12 @@ class ConversionCheck:
 
     Args:
         has_learned_model: Whether the search predicts states, which rounds flags and counts.
+        stops: Whether a misread cell is an error, so that no training data hold one.
     """
 
-    def __init__(self, spec: EnvSpec, *, has_learned_model: bool) -> None:
+    def __init__(self, spec: EnvSpec, *, has_learned_model: bool, stops: bool = False) -> None:
         self._spec = spec
+        self._stops = stops
         self._reported: set[str] = set()
         layout = spec.state_layout
         self._find = None
@@ -66,25 +70,32 @@ class ConversionCheck:
             self._find = layout.fault_finder(spec, has_learned_model=has_learned_model)
 
     def __call__(self, observation: Values) -> None:
-        """Checks the newest frames of `B` observations."""
+        """Checks the newest frames of `B` observations.
+
+        Raises:
+            ValueError: A cell is misread, and the check `stops`.
+        """
         spec = self._spec
-        if self._find is None or len(self._reported) >= MAX_WARNINGS:
+        if self._find is None or (len(self._reported) >= MAX_WARNINGS and not self._stops):
             return
         frames = observation[:, -spec.frame_shape[0] :]
         values = frame_values(spec.layout, frames).reshape(len(frames), -1)
         for fault in self._find(values):
             part, position = fault.place or self._name(fault.entry)
-            if part not in self._reported:
-                self._reported.add(part)
-                logger.warning(
-                    "%s: %s%s %s. If the difference matters, let random play show such values "
-                    "from the start, give each its own binary plane or entry, or use algorithm=%s",
-                    spec.name,
-                    part,
-                    position,
-                    fault.problem,
-                    "action_values" if spec.num_players == 1 else "latent",
+            other = "action_values" if spec.num_players == 1 else "latent"
+            message = (
+                f"{spec.name}: {part}{position} {fault.problem}. For a new run, declare the exact "
+                "bounds of integer codes in observation_space, let random play show such values "
+                f"from the start, give each its own binary plane or entry, or use algorithm={other}"
+            )
+            if fault.is_misread and self._stops:
+                raise ValueError(
+                    f"{message}. If the difference does not matter, resume with "
+                    "selfplay.allow_misreading=true"
                 )
+            if part not in self._reported and len(self._reported) < MAX_WARNINGS:
+                self._reported.add(part)
+                logger.warning("%s", message)
 
     def _name(self, entry: int) -> tuple[str, str]:
         """Returns the part or channel of a number, and its position in that."""

@@ -10,6 +10,7 @@ import numpy.typing as npt
 
 from muzero.config.schema import Config
 from muzero.envs.base import BatchedEnv, EnvSpec
+from muzero.envs.layout import MAX_SIDE, array_sides
 from muzero.envs.registry import make_env
 from muzero.envs.task.allowance import Allowance, repeat_of
 from muzero.envs.task.games import Games, play_games
@@ -76,12 +77,19 @@ def layout_advice(spec: EnvSpec) -> str:
         return "it needs a Discrete action space"
     if spec.num_stacked_frames > 1:
         return "set it to 1 if one observation shows the whole state"
-    if len(spec.frame_shape) == 1:
+    sides = array_sides(spec.frame_shape, spec.layout)
+    if not sides:
         return (
             "if the numbers are the cells of a board, reshape them to a Box with its rows and "
             "columns (see docs/one_player.md)"
         )
-    return "use a few integer codes for cells, or an unscaled screen (see docs/one_player.md)"
+    if max(sides) <= MAX_SIDE:
+        return "if it is a grid, give each cell one of a few integer codes (see docs/one_player.md)"
+    return (
+        f"if it shows a grid, return integer codes for up to {MAX_SIDE}x{MAX_SIDE} cells; if it "
+        "shows objects in flat colours, return only that screen, as uint8 with 1 or 3 channels, "
+        "without resizing or stacking it (see docs/one_player.md)"
+    )
 
 
 def select_layout(sample: Sample, wanted: str) -> Match | list[str]:
@@ -111,7 +119,13 @@ def select_layout(sample: Sample, wanted: str) -> Match | list[str]:
             doubtful.append(found)
         else:
             return _with_advice(found, reasons, sample)
-    return doubtful[0] if doubtful else list(dict.fromkeys(reasons))
+    if doubtful:
+        return doubtful[0]
+    sides = array_sides(sample.spec.frame_shape, sample.spec.layout)
+    if sample.spec.num_players == 1 and max(sides, default=0) > MAX_SIDE:
+        # An image may have been meant for the layout that its size or dtype has ruled out.
+        reasons += filter(None, unfit.values())
+    return list(dict.fromkeys(reasons))
 
 
 def _with_advice(match: Match, reasons: list[str], sample: Sample) -> Match:

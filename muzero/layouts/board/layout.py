@@ -238,7 +238,8 @@ class Board(Layout):
             for own, levels in codes:
                 distances = np.abs((values[:, own] * scales[own])[..., None] - levels).min(2)
                 for entry in own[(distances > TOLERANCE).any(0)].tolist():
-                    yield Fault(entry, "has a value outside of its space, which is read as 0")
+                    problem = "has a value outside of its space, which is read as 0"
+                    yield Fault(entry, problem, is_misread=True)
 
         return find if len(bits) or codes else None
 

@@ -8,12 +8,11 @@ from math import prod
 import numpy as np
 import numpy.typing as npt
 
-from muzero.envs.layout import FrameLayout
+from muzero.envs.layout import MAX_SIDE, FrameLayout, array_sides
 from muzero.envs.symmetry import IndexArray
 
 FloatArray = npt.NDArray[np.floating]
 
-MAX_SIDE = 32
 MAX_OPTIONS = 16
 """Most actions per cell."""
 LOCAL_EFFECT = 0.2
@@ -26,8 +25,8 @@ def grid_channels(frame_shape: tuple[int, ...], layout: FrameLayout | None) -> I
     Parts with the height and width of the largest one are further channels.
     """
     shapes = [frame_shape] if layout is None else [part.shape for part in layout.parts]
-    sides = [shape[-2:] for shape in shapes if len(shape) > 1 and min(shape[-2:]) > 1]
-    if not sides or max(size := max(sides, key=prod)) > MAX_SIDE:
+    size = array_sides(frame_shape, layout)
+    if not size or max(size) > MAX_SIDE:
         return None
     ends = np.cumsum([prod(shape) for shape in shapes])
     parts = zip(shapes, ends, strict=True)

@@ -10,11 +10,13 @@ from typing import TYPE_CHECKING
 import numpy as np
 import numpy.typing as npt
 
+from muzero.config.environments import GymConfig
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.description import MOST_SURPRISES
 from muzero.envs.task.detection import NO_STEPS, Sample
 from muzero.layouts.base import Match
 from muzero.layouts.grid.cells import FloatArray, action_layout, code_intervals, grid_channels
+from muzero.layouts.grid.declared import Bounds, covering, declared_bounds
 from muzero.layouts.grid.folding import best_folding, foldings
 from muzero.layouts.grid.surprises import surprise_rate
 from muzero.layouts.grid.tiles import find_tiled_grid, tile_sides
@@ -43,13 +45,15 @@ def detect(sample: Sample, plain: type[Grid], tiled: type[TiledGrid]) -> Match |
         channels = best_folding(ways, before != after)
         if channels is None:
             return "its vector is no grid in which moves change neighboring cells"
+    env = sample.config.env
+    bounds = declared_bounds(env) if channels is not None and isinstance(env, GymConfig) else None
     try:
         if channels is None:
             grid: Grid = find_tiled_grid(
                 tiled, spec.frame_shape, before, action, after, spec.num_actions
             )
         else:
-            grid = find_grid(plain, channels, before, action, after, spec.num_actions)
+            grid = find_grid(plain, channels, before, action, after, spec.num_actions, bounds)
     except ValueError as error:
         return str(error)
 
@@ -69,6 +73,7 @@ def find_grid(
     action: IndexArray,
     after: npt.NDArray[np.number],
     num_actions: int,
+    declared: Bounds | None = None,
 ) -> Grid:
     """Describes a task from the numbers of its frames `[T, V]` before and after `T` actions.
 
@@ -79,20 +84,14 @@ def find_grid(
     _, height, width = channels.shape
     channels = channels.reshape(len(channels), -1)
     everywhere = np.unique(values[:, channels])
-    planes = [
-        (index, bounds)
-        for index in channels
-        for bounds in code_intervals(
-            values[:, index], _codes(np.unique(values[:, index]), everywhere)
-        )
-    ]
+    seen = [np.unique(values[:, index]) for index in channels]
+    codes = [_codes(each, everywhere) for each in seen]
+    planes = _bits(values, list(channels), codes, declared, MAX_PLANES)
     if len(planes) > MAX_PLANES:
         raise ValueError(f"its cells take values that need over {MAX_PLANES} binary planes")
-    features = [
-        (index, bounds)
-        for index in np.setdiff1d(np.arange(values.shape[1]), channels)
-        for bounds in code_intervals(values[:, index], _levels(values[:, index]))
-    ]
+    others = list(np.setdiff1d(np.arange(values.shape[1]), channels))
+    levels = [_levels(values[:, index]) for index in others]
+    features = _bits(values, others, levels, declared, MAX_FEATURES)
     if len(features) > MAX_FEATURES:
         raise ValueError(f"the numbers next to its grid need over {MAX_FEATURES} binary features")
     entries = np.stack([index for index, _ in planes], 1).ravel()
@@ -108,6 +107,24 @@ def find_grid(
         cells=cells,
         options=options,
     )
+
+
+def _bits(
+    values: FloatArray,
+    groups: list[IndexArray],
+    levels: list[FloatArray],
+    declared: Bounds | None,
+    most: int,
+) -> list[tuple[IndexArray, tuple[float, float]]]:
+    """Returns the numbers and the interval of each bit, for groups of numbers with these levels."""
+    if declared is not None:
+        allowed = [declared.levels(index, np.unique(values[:, index])) for index in groups]
+        levels = covering(levels, allowed, most)
+    return [
+        (index, bounds)
+        for index, own in zip(groups, levels, strict=True)
+        for bounds in code_intervals(values[:, index], own)
+    ]
 
 
 def _codes(seen: FloatArray, everywhere: FloatArray) -> FloatArray:

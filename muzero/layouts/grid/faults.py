@@ -11,6 +11,9 @@ from muzero.envs.task.conversion import Fault, Values
 if TYPE_CHECKING:
     from muzero.layouts.grid.layout import Grid, TiledGrid
 
+ROUNDING = 1e-6
+"""The relative difference up to which two float32 numbers are one value."""
+
 
 class MergedValues:
     """Finds two values of a grid's channel or feature that get the same bits."""
@@ -21,6 +24,7 @@ class MergedValues:
         # The numbers of a channel form one group, which is named by its first cell.
         first_entry = np.arange(grid.entries.max() + 1)
         first_entry[planes] = planes[0]
+        self._is_cell = np.isin(np.arange(len(first_entry)), planes)
         firsts, self._groups = np.unique(first_entry, return_inverse=True)
         self._bounds = [np.unique(grid.intervals[:, grid.entries == each]) for each in firsts]
         self._values: dict[tuple[int, int], float] = {}
@@ -41,7 +45,7 @@ class MergedValues:
             is_member = self._groups == group
             interval = int(np.searchsorted(self._bounds[group], value))
             first = self._values.setdefault((group, interval), value)
-            if first == value:
+            if abs(first - value) <= ROUNDING * abs(first):
                 self._add_known(value, entry, is_member)
             else:
                 self._is_open[is_member] = False
@@ -49,7 +53,7 @@ class MergedValues:
                     f"takes the values {first:.7g} and {value:.7g} (after scaling), which get the "
                     "same bits, so the agent cannot distinguish them"
                 )
-                yield Fault(entry, problem)
+                yield Fault(entry, problem, is_misread=bool(self._is_cell[entry]))
             is_new &= self._is_open & ~(is_member & (values == value))
 
     def _add_known(self, value: float, entry: int, is_member: npt.NDArray[np.bool_]) -> None:
@@ -84,7 +88,7 @@ class MergedTiles:
                         "another tile, so the agent cannot distinguish them"
                     )
                     place = "the image", f" in cell {list(divmod(cell, self._grid.width))}"
-                    yield Fault(cell, problem, place)
+                    yield Fault(cell, problem, place, is_misread=True)
                     return
                 self._known.add(tile)
                 self._new_codes.add(bits.tobytes())

@@ -19,15 +19,16 @@ import numpy.typing as npt
 
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import saved_interface
-from muzero.envs.layout import FrameLayout, frame_values
+from muzero.envs.layout import MAX_SIDE, FrameLayout, array_sides, frame_values
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.description import MOST_SURPRISES
 from muzero.envs.task.random_play import NUM_MOVES
 from muzero.layouts.base import Layout, Match, Model
-from muzero.layouts.grid.cells import MAX_SIDE, FloatArray, grid_channels
+from muzero.layouts.grid.cells import FloatArray, grid_channels
 from muzero.layouts.grid.faults import MergedTiles, MergedValues
 from muzero.layouts.grid.folding import foldings, is_vector
 from muzero.layouts.grid.tiles import (
+    MAX_IMAGE_SIDE,
     TOLERANCE,
     Numbers,
     as_bytes,
@@ -125,9 +126,20 @@ class Grid(Layout):
         if reason := super().why_unfit(config, spec):
             return reason
         has_axes = cls.num_sample_steps(spec, np.zeros((0, 0))) > 0 and not is_vector(spec)
-        if not (has_axes or foldings(config.env, spec)):
+        if has_axes or foldings(config.env, spec):
+            return None
+        if not (sides := array_sides(spec.frame_shape, spec.layout)):
             return f"its observation has no grid with 2 to {MAX_SIDE} cells along each side"
-        return None
+        if spec.layout is not None:
+            why_no_tiles = "tiles are not read from a part of a Dict or Tuple"
+        elif max(sides) > MAX_IMAGE_SIDE:
+            why_no_tiles = f"tiles need at most {MAX_IMAGE_SIDE} pixels"
+        else:
+            why_no_tiles = "no square tiles divide it into such a grid"
+        return (
+            f"its {sides[0]}x{sides[1]} array has more than a grid's {MAX_SIDE} cells along a "
+            f"side, and {why_no_tiles}"
+        )
 
     @classmethod
     def num_sample_steps(cls, spec: EnvSpec, values: Array) -> int:

@@ -16,10 +16,10 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.base import EnvSpec
-from muzero.envs.layout import FrameLayout
+from muzero.envs.layout import MAX_SIDE, FrameLayout
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.random_play import NUM_MOVES
-from muzero.layouts.grid.cells import MAX_SIDE, FloatArray, action_layout, code_intervals
+from muzero.layouts.grid.cells import FloatArray, action_layout, code_intervals
 
 if TYPE_CHECKING:
     from muzero.layouts.grid.layout import TiledGrid

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from muzero.envs.base import EnvSpec
+from muzero.envs.layout import MAX_SIDE, array_sides
 from muzero.layouts.base import Defaults, Effort, Layout, Match, Model
-from muzero.layouts.grid.cells import MAX_SIDE
 from muzero.layouts.registry import register_layout
 from muzero.layouts.sprites import table
 from muzero.layouts.sprites.drawing import LEGEND, draw_paths, draw_sprites
@@ -91,7 +91,8 @@ class Sprites(Layout):
             return None
         if reason := super().why_unfit(config, spec) or _why_no_screen(config.env, spec):
             return reason
-        return None if config.search.dynamics == "learned" else "sprites need the learned model"
+        is_learned = config.search.dynamics == "learned"
+        return None if is_learned else "sprites need search.dynamics=learned"
 
     @classmethod
     def detect(cls, sample: Sample) -> Match | str:
@@ -175,8 +176,10 @@ def _why_no_screen(config: EnvConfig, spec: EnvSpec) -> str | None:
         return "sprites need one player and discrete actions"
     if config.kind == "atari":
         return None
-    channels, *sides = spec.frame_shape
-    is_image = len(sides) == 2 and channels in (1, 3) and max(sides) > MAX_SIDE
-    if not is_image or spec.frame_dtype != np.uint8 or spec.layout is not None:
+    if max(array_sides(spec.frame_shape, spec.layout), default=0) <= MAX_SIDE:
         return f"its observation is not one uint8 image with more than {MAX_SIDE} pixels on a side"
-    return None
+    if spec.layout is not None:
+        return "sprites need an image as the whole observation, not in a Dict or Tuple"
+    if spec.frame_shape[0] not in (1, 3):
+        return f"sprites need 1 or 3 channels, not {spec.frame_shape[0]}"
+    return None if spec.frame_dtype == np.uint8 else "sprites need pixels of the dtype uint8"

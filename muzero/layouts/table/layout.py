@@ -220,6 +220,8 @@ class Table(Layout):
         """Returns a reason unless the shapes allow a row for each action."""
         has_rows = row_counts(part_shapes(spec.frame_shape, spec.layout), spec.num_actions)
         reason = None if has_rows else "it has no row for each action"
+        if reason and len(spec.frame_shape) == 3 and spec.frame_shape[0] > 1:
+            reason = ""  # planes and colour images are not meant as a table
         return super().why_unfit(config, spec) or reason
 
     @classmethod
