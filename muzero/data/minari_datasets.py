@@ -3,6 +3,7 @@
 Shapes: `T` steps of an episode, `D` action dimensions.
 """
 
+import inspect
 import json
 import logging
 from collections.abc import Iterator
@@ -116,6 +117,7 @@ def _check_environment(path: Path, dataset: Any, row: Row, config: GymConfig) ->
     if is_comparable:
         if recorded.version != own.version:
             warnings.append(f"it was recorded in {recorded.id}, but the run uses {own.id}")
+        _check_arguments(path, recorded.kwargs, env, config)
         keys = (recorded.kwargs.keys() | own.kwargs.keys()) - {"render_mode"}
         warnings += [
             f"it was recorded with {key}={recorded.kwargs.get(key, 'the default')}, but the run "
@@ -130,6 +132,21 @@ def _check_environment(path: Path, dataset: Any, row: Row, config: GymConfig) ->
                 "lacks; add wrappers that change observations, actions or rewards with env.factory"
             )
     return warnings
+
+
+def _check_arguments(path: Path, recorded: dict[str, Any], env: Any, config: GymConfig) -> None:
+    """Raises ValueError if the run leaves an argument at another value than the recorded one."""
+    parameters = inspect.signature(type(env.unwrapped)).parameters.values()
+    defaults = {each.name: each.default for each in parameters if each.default is not each.empty}
+    used = defaults | env.spec.kwargs
+    for key in sorted((recorded.keys() & used.keys()) - {"render_mode", *config.kwargs}):
+        is_equal = np.isscalar(used[key]) and recorded[key] == used[key]  # such as 10 and 10.0
+        if not is_equal and _as_json(recorded[key]) != _as_json(used[key]):
+            raise ValueError(
+                f"{path} was recorded with {key}={recorded[key]}, but the environment has "
+                f"{used[key]}, so the agent would learn other rules. Add env.kwargs.{key} with the "
+                "recorded value, or with the environment's if the difference does not matter"
+            )
 
 
 def _has_image(space: spaces.Space[Any]) -> bool:

@@ -107,6 +107,15 @@ def test_mismatches_are_explained(caplog: pytest.LogCaptureFixture) -> None:
         read(configure(path, "env=tictactoe"))
 
 
+def test_other_rules_are_rejected_unless_the_command_states_them() -> None:
+    path = collect(gymnasium.make("CartPole-v1", sutton_barto_reward=True), [0])
+    settings = ("env.id=CartPole-v1", "targets.discount=0.9")
+    with pytest.raises(ValueError, match=r"Add env\.kwargs\.sutton_barto_reward"):
+        read(configure(path, *settings))
+    for value in ("true", "false"):
+        assert read(configure(path, *settings, f"env.kwargs.sutton_barto_reward={value}"))
+
+
 def test_invalid_episode_is_reported_or_skipped() -> None:
     h5py = pytest.importorskip("h5py")
     path = collect(gymnasium.make("CartPole-v1"), [0, 1, 2, 3])
