@@ -102,9 +102,8 @@ WARNED = (
         "open_spiel-latent-.-mixed_observations",
         "far from the order of 1.*OpenSpiel's tensors are not rescaled",
     ),
-    Exemption("open_spiel-(?!seats).*-tiny_rewards", r"returns reach only 2e-06.*; set (\S+)"),
 )
-"""The quirks that fail after a warning at the start, and pass with the setting that it advises."""
+"""The quirks that fail after a warning at the start."""
 IMPOSSIBLE = (Exemption("open_spiel-.*-own_limit", "an OpenSpiel game cannot truncate itself"),)
 """The quirks that cannot occur."""
 

@@ -39,10 +39,7 @@ def test_quirk(name, tmp_path):
             check(cell, tmp_path, units)
         warning = re.search(warned.message, warnings_of(*command(cell, **units)))
         assert warning and not re.search(warned.message, warnings_of(*command(cell)))
-        if not warning.groups():
-            return
-        cell = cell._replace(settings=warning.groups())
-        assert not re.search(warned.message, warnings_of(*command(cell, **units)))
+        return
     check(cell, tmp_path, units)
 
 

@@ -90,10 +90,7 @@ def test_option_of_a_recipe_keeps_its_tuned_values():
 
 def test_network_keeps_its_widths_with_a_named_algorithm():
     config = resolved(KUHN, "algorithm=seats network=mlp_wide")
-    assert (
-        config.network.hidden_sizes
-        == resolved("env=cartpole", "network=mlp_wide").network.hidden_sizes
-    )
+    assert config.network.hidden_sizes == [256]
 
 
 @pytest.mark.medium

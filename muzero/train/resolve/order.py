@@ -72,6 +72,7 @@ class Resolver:
             check(config)  # the choices would compute with invalid values
         from muzero.train.resolve import (  # they import torch
             algorithm,
+            game_units,
             inheritance,
             memory,
             recorded,
@@ -103,7 +104,7 @@ class Resolver:
         command = algorithm.fit_algorithm(plain, options, list(own))
         check_algorithm(command, typed)
         check_backbone(command.config, overrides)
-        command = memory.fit_memory(command)
+        command = memory.fit_memory(game_units.fit_value_range(command))
         for warning in command.warnings:
             logger.warning("%s", warning)
         for fallback in command.fallbacks:  # the summary shows them, if the run gets that far
