@@ -92,7 +92,7 @@ def why_not_flat(config: EnvConfig, num_steps: int) -> str | None:
                 num_flat_changed += ((pixels != before) & is_flat & _is_flat(before)).sum()
             before = pixels
     if num_flat_changed < LEAST_FLAT_CHANGES * num_changed:
-        return "what changes in its images is noisy, blurred or one pixel thin, unlike sprites"
+        return "what changes in its images is noisy or blurred, or one pixel thin, unlike sprites"
     return None
 
 
