@@ -149,8 +149,8 @@ class GymConfig(EnvConfig):
     """
     mask_layout: str | None = field(default=None, metadata={"choices": ("per_choice", "joint")})
     """Flat action masks of an action with several choices: `per_choice` has one entry per value of
-    each choice (sb3-contrib), `joint` one per combination. Null decides by the length, and warns
-    where both fit.
+    each choice (sb3-contrib), `joint` one per combination. Null decides by the length. Where both
+    fit, a new run needs this setting, unless the mask comes from `action_masks()`.
     """
     action_bins: int | None = limited(None, Range(2))
     """Discretize each continuous action dimension into this many evenly spaced values. Null keeps
@@ -168,8 +168,8 @@ class GymConfig(EnvConfig):
     shape.
     """
     max_restarts: int = limited(0, AT_LEAST_0)
-    """Number of times that an environment is restarted, with a warning, after it raises an error.
-    The next error ends the run.
+    """Number of times that an environment is restarted, with a warning, after it raises an error
+    or returns NaN or infinity. The next such fault ends the run.
     """
 
     def __getstate__(self) -> Any:
