@@ -55,8 +55,8 @@ CLEARLY_BETTER = 0.15
 MIN_EXPLAINED = 0.8
 """Fraction of all changes that effects have to explain before a vector counts as a board."""
 MAX_PLANES = 128
-MAX_SQUARES = 10_000
-"""The transition has a table of all pairs of squares, which takes 800 MB at this size."""
+MAX_SQUARES = 6_400
+"""The transition has a table of all pairs of squares, which takes 330 MB at this size."""
 _ASYMMETRIC = (
     "rotated and mirrored random games were not valid games; a symmetry must keep the meaning of "
     "each plane, and turn an initial position into one that also occurs"

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 from gymnasium import spaces
 
+from muzero.config.compose import compose
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.gym.adapter import make_row
 from muzero.envs.gym.agent_spaces import AgentSpaces
@@ -14,7 +15,9 @@ from muzero.envs.gym.batched import GymEnv
 from muzero.envs.gym.pettingzoo_rewards import NotZeroSum, is_zero_sum
 from muzero.envs.registry import describe_env, make_env
 from muzero.envs.task.games import MOST_VALUES, play_games
+from muzero.envs.task.probe import Probe
 from tests.envs.scripted_envs import Scripted, TwoPlayers, config, made, play
+from tests.own_games.games import id_of
 
 
 def spoiled(what, value, num_players=1, **settings):
@@ -135,3 +138,12 @@ def test_metadata_without_render_modes_causes_no_warning():
         warnings.simplefilter("always")
         GymEnv(made(Declared), 2)
     assert not caught
+
+
+@pytest.mark.medium
+def test_board_with_too_many_squares_is_rejected(monkeypatch):
+    monkeypatch.setattr("muzero.layouts.board.detection.MAX_SQUARES", 8)
+    run = compose(["env=gym", f"env.id={id_of('Isolation')}", "targets.discount=1.0"])
+    run.env = describe_env(run.env)
+    with pytest.raises(ValueError, match="squares, but the limit is 8;"):
+        Probe().describe(run, "any")
