@@ -68,8 +68,24 @@ def test_scan_detects_global_randomness(line: str) -> None:
 
 
 HARMLESS = {
-    # Only reads their positions, to notice an environment that draws from them.
-    "muzero/envs/task/draws.py": ["random", "np.random.RandomState", "np.random.RandomState"],
+    # Only finds them and reads their positions, to notice an environment that draws from them.
+    "muzero/envs/generators.py": [
+        "random",
+        "np.random.mtrand._rand",
+        "np.random.RandomState",
+        "np.random.mtrand",
+        "np.random.RandomState",
+    ],
+    # Scripts an environment's generators for a test, and restores them.
+    "muzero/envs/gym/scripted_draws.py": [
+        "random",
+        "np.random.RandomState",
+        "np.random.MT19937",
+        "np.random.Generator.__init__",
+        "np.random.seed",
+        "np.random.Generator.__init__",
+        "np.random.MT19937",
+    ],
     # A loaded agent must be unpredictable until it is reseeded. Training never samples with it.
     "muzero/evaluation/seats/agent.py": ["np.random.default_rng"],
     "muzero/envs/open_spiel/batched.py": ["np.random.default_rng"],  # its state is set before use

@@ -75,6 +75,7 @@ def _check(settings: Sequence[str]) -> None:
 
 def _show_game(env: "EnvConfig") -> list[str]:
     """Prints a position of a two-player game as the trainer reads it, and returns its warnings."""
+    from muzero.envs.check_rewards import check_rewards
     from muzero.envs.gym.check_game import game_warnings, reading
     from muzero.envs.gym.game import GymGame
     from muzero.envs.registry import make_game
@@ -82,4 +83,4 @@ def _show_game(env: "EnvConfig") -> list[str]:
     game = make_game(env)
     assert isinstance(game, GymGame)
     print(reading(game))
-    return game_warnings(game)
+    return [*check_rewards(env).warnings, *game_warnings(game)]

@@ -18,9 +18,8 @@ from muzero.envs.base import BatchedEnv, TimeStep
 from muzero.envs.probe_progress import count_moves
 from muzero.envs.registry import make_env
 from muzero.envs.task.declaration import declaration
+from muzero.envs.task.description import VERIFIED
 
-VERIFIED = "rewards_verified"
-"""The entry of `metadata["muzero"]` with which a game skips these tests."""
 _MAX_MOVES = 3_000
 _MAX_GAMES = 200
 """Enough to see a win of a player who wins 2 % of random games."""

@@ -8,6 +8,7 @@ import torch
 
 from muzero.cli.check_env import main as check_env
 from muzero.config.compose import compose
+from muzero.envs.check_rewards import check_rewards
 from muzero.envs.gym.check_game import game_warnings
 from muzero.envs.gym.game import GymPosition
 from muzero.envs.registry import describe_env, make_reader
@@ -184,7 +185,7 @@ def test_a_game_without_a_board_shows_its_own_text_and_names(capsys):
 )
 def test_usual_mistakes_are_reported(name, message):
     game = game_of(name)
-    (warning,) = game_warnings(game)
+    (warning,) = *check_rewards(game.config).warnings, *game_warnings(game)
     assert message in warning
 
 

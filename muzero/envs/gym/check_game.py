@@ -1,6 +1,5 @@
 """Shows how a two-player game was read, and what may be wrong with it."""
 
-from muzero.envs.check_rewards import check_rewards
 from muzero.envs.gym.display import GymReader
 from muzero.envs.gym.game import GymGame, GymPosition
 
@@ -24,11 +23,16 @@ def reading(game: GymGame) -> str:
 
 
 def game_warnings(game: GymGame) -> list[str]:
-    """Returns what may be a mistake, but is also true of some correct games."""
-    warnings = list(check_rewards(game.config).warnings)
-    if problem := game.lookahead.problem:
+    """Returns what the game lacks for some opponents."""
+    warnings = []
+    if problem := game.copy_problem:
         warnings.append(
             f"the opponents rollout and alphabeta need copies, but {problem}; add the methods "
             "get_state() and set_state(state)"
+        )
+    if evidence := game.information.hidden:
+        warnings.append(
+            "the opponents rollout and alphabeta and search.dynamics=rules are not available, "
+            f"because copies would see what the player cannot: {evidence}"
         )
     return warnings

@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from dataclasses import replace
-from typing import Any
+from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
 import gymnasium
@@ -20,6 +20,8 @@ from muzero.envs.gym.pettingzoo import AECAdapter
 from muzero.envs.gym.simulator import FirstOfBatch
 from muzero.envs.gym.wrappers import AnyEnv
 
+T = TypeVar("T")
+
 _MAX_MOVES = 200
 """A game whose second player has not moved by then counts as having one."""
 _PLAYER_NAME = re.compile(
@@ -31,18 +33,19 @@ _PLAYER_NAME = re.compile(
 _VAGUE_NAMES = ("player", "turn", "side", "current_turn")
 """These may also be a position or a counter, so they count only if two values alternate."""
 _ENOUGH_TURNS = 20
-_KNOWN: WeakKeyDictionary[type, dict[str, bool]] = WeakKeyDictionary()
+_KNOWN: WeakKeyDictionary[type, dict[str, Any]] = WeakKeyDictionary()
 """By the game's class, so that a notebook's new definition is tested again."""
 
 
-def once_per_game(config: GymConfig, inner: Any, test: Callable[[], bool], *name: object) -> bool:
+def once_per_game(config: GymConfig, inner: Any, test: Callable[[], T], *name: object) -> T:
     """Returns the result of the test with this name, which plays the unwrapped game `inner`."""
     arguments = config.kwargs, getattr(getattr(inner, "spec", None), "kwargs", None)
     key = repr((config.id, config.factory, arguments, name))
     known = _KNOWN.setdefault(type(inner), {})
     if key not in known:
         known[key] = test()
-    return known[key]
+    result: T = known[key]
+    return result
 
 
 def shows_two_players(config: GymConfig) -> bool:
