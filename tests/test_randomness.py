@@ -103,6 +103,7 @@ HARMLESS = {
     # Names and tokens, on which no result depends
     "muzero/metrics/writers.py": ["secrets"],
     "muzero/storage/lock.py": ["uuid.uuid4"],
+    "muzero/host/reaper.py": ["uuid.uuid4"],
     "muzero/host/durable.py": ["secrets"],
     "muzero/inference/central/ring.py": ["secrets"],
     "muzero/runtime/fleet/authentication.py": ["secrets"],

@@ -17,6 +17,7 @@ import numpy as np
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import FloatArray
 from muzero.envs.interface import saved_interface
+from muzero.envs.layout import MAX_SIDE, array_sides
 from muzero.envs.registry import make_env
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.declaration import declaration
@@ -212,6 +213,13 @@ def _why_no_board(sample: Sample) -> str:
                 "planes; give a Discrete with many values as one number in a Box, or as a mark on "
                 "the board"
             )
+    spec = sample.env.spec
+    sides = array_sides(spec.frame_shape, spec.layout)
+    if max(sides, default=0) > MAX_SIDE and prod(sides) > spec.num_actions:
+        return (
+            f"its {sides[0]}x{sides[1]} array is an image, whose pixels are not the squares of the "
+            "actions; return one number for each square instead (see docs/games.md)"
+        )
     return (
         "the actions are not played on a board; if they are, declare the square of each in "
         "action_layout (see docs/games.md)"

@@ -1,6 +1,7 @@
 """Values that are not finite, missing masks, tasks that are too large, and sparse metadata."""
 
 import warnings
+from dataclasses import replace
 
 import gymnasium
 import numpy as np
@@ -147,3 +148,11 @@ def test_board_with_too_many_squares_is_rejected(monkeypatch):
     run.env = describe_env(run.env)
     with pytest.raises(ValueError, match="squares, but the limit is 8;"):
         Probe().describe(run, "any")
+
+
+@pytest.mark.medium
+def test_picture_of_a_board_is_named_as_the_cause_of_the_fallback(monkeypatch):
+    monkeypatch.setattr("muzero.envs.task.games.NUM_MOVES", 200)
+    run = compose(["env=gym", f"env.id={sized((40, 40, 3), 25, 2).id}", "replay.min_size=32"])
+    run.env = describe_env(replace(run.env, max_episode_steps=10))
+    assert "its 40x40 array is an image" in Probe().describe(run, "any").evidence["layout"]
