@@ -2,8 +2,9 @@
 
 The manual's images are made with the arguments:
 
-    builtin:connect_four docs/images/play_game.png --moves 3 3 2
-    builtin:connect_four docs/images/play_connect_four.png --moves 3 3 2 --analysis --height 1100
+    builtin:connect_four docs/images/play_game.png --width 1000 --height 760
+        --moves 2 1 4 4 5 3 1 2 5 4 2 4 4 2 2 4 0 5 3 3
+    builtin:connect_four docs/images/play_connect_four.png --moves 3 3 2 4 --analysis --height 1100
     runs/pawns docs/images/own_board_game.png --moves 25 82 19 79 --height 700
 """
 
