@@ -156,3 +156,10 @@ def test_picture_of_a_board_is_named_as_the_cause_of_the_fallback(monkeypatch):
     run = compose(["env=gym", f"env.id={sized((40, 40, 3), 25, 2).id}", "replay.min_size=32"])
     run.env = describe_env(replace(run.env, max_episode_steps=10))
     assert "its 40x40 array is an image" in Probe().describe(run, "any").evidence["layout"]
+
+
+def test_open_spiel_return_that_is_not_finite_is_an_error(monkeypatch):
+    monkeypatch.setattr("muzero.envs.open_spiel.batched.returns_of", lambda state: [np.nan] * 2)
+    env = make_env(OpenSpielConfig(game="tic_tac_toe", name="own"), 1)
+    with pytest.raises(ValueError, match="own: a reward is not finite"):
+        play(env, env.reset(0), 9, 0)
