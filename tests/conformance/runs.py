@@ -41,7 +41,6 @@ def command(cell, **arguments):
         *(f"{adapter.arguments}.{name}={value}" for name, value in given.items()),
         f"algorithm={cell.algorithm}",
         *_SMALL,
-        *cell.settings,
     )
 
 

@@ -67,8 +67,6 @@ class Cell(NamedTuple):
     adapter: str
     algorithm: str
     players: int
-    settings: tuple[str, ...] = ()
-    """Those that a warning has advised."""
 
     def __str__(self):
         return f"{self.adapter}-{self.algorithm}-{self.players}"

@@ -84,6 +84,15 @@ def test_options_hold_against_presets_and_automatic_choices(task):
         assert {name: value_of(config, name) for name in expected} == expected
 
 
+@pytest.mark.medium
+def test_short_run_anneals_its_importance_weights_unless_told_otherwise():
+    command = "env=open_spiel env.game=othello runtime.minutes=1"
+    replay = resolved(command).replay
+    assert (replay.prioritized, replay.final_importance_exponent) == (True, 1.0)
+    replay = resolved(command, "replay.importance_exponent=0").replay
+    assert (replay.importance_exponent, replay.final_importance_exponent) == (0.0, None)
+
+
 def test_option_of_a_recipe_keeps_its_tuned_values():
     assert resolved("experiment=cartpole", "targets=td") == resolved("experiment=cartpole")
 

@@ -89,9 +89,8 @@ def candidates(command: Command) -> list[Candidate]:
             return [Candidate("seats", f"{reason} (see docs/games.md)")]
         if "env.seats" not in given:
             raise ValueError(
-                f"algorithm={given['algorithm']} cannot train {config.env.name}: {reason}, so its "
-                "agent would be exploitable. Use algorithm=seats, or add env.seats=false to train "
-                "it as a board game anyway"
+                f"algorithm={given['algorithm']} cannot train {config.env.name}: {reason}, which "
+                "needs algorithm=seats"
             )
         logger.warning(
             "%s: %s, which needs algorithm=seats; with env.seats=false, the agent is exploitable",
