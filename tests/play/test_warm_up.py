@@ -8,6 +8,7 @@ import pyspiel
 import pytest
 
 import muzero
+from mcts import leaf_kernels
 
 UCI = """uci
 go movetime 100
@@ -64,3 +65,19 @@ def test_a_warm_up_changes_neither_the_noise_nor_the_effort():
     for _ in range(4):
         assert warm.choose(state).visits == cold.choose(state).visits
     assert warm.effort == cold.effort
+
+
+def test_the_first_move_of_an_agent_does_not_spend_its_time_on_the_warm_up(monkeypatch):
+    now = [0.0]
+    start_roots = leaf_kernels.start_roots
+
+    def compiling(*arguments):
+        now[0] = 100.0
+        start_roots(*arguments)
+
+    monkeypatch.setattr(leaf_kernels, "start_roots", compiling)
+    monkeypatch.setattr("time.monotonic", lambda: now[0])
+    monkeypatch.setattr("muzero.evaluation.agent.MAX_SIMULATIONS", 64)
+    agent = muzero.load_agent("builtin:othello", batch_size=1)
+    choice = agent.choose(pyspiel.load_game("othello").new_initial_state(), seconds=1.0)
+    assert sum(choice.visits.values()) == agent.effort.simulations == 64
