@@ -173,8 +173,8 @@ def play_with_search(
             session = Episode(analyst, step=step, num_simulations=simulations, seed=seed)
     except RequestError as exc:  # report it as an invalid command-line argument
         raise ValueError(str(exc)) from exc
-    # Programs read the first lines of stdout.
-    print("Preparing the search. The first start compiles it.", file=sys.stderr, flush=True)
+    if sys.stderr.isatty():  # programs read the first lines of the output
+        print("Preparing the search. The first start compiles it.", file=sys.stderr, flush=True)
     session.warm_up()
     print(summary, flush=True)
     try:
