@@ -230,7 +230,7 @@ class Builder:
             ),
             revisit_cost=config.search.revisit_cost or 0.0,
             idle_reward=config.search.idle_reward,
-            check_observation=self._conversion_check(),
+            check_observation=self._conversion_check(stops=not config.selfplay.allow_misreading),
             keeps_best_episode=config.network.has_entities,
             min_trust=config.reanalyze.min_trust if may_skip_model else None,
             max_policy_actions=config.replay.max_policy_actions,
@@ -239,12 +239,12 @@ class Builder:
             needs_targets=not config.reanalyze.imagines,
         )
 
-    def _conversion_check(self) -> ConversionCheck | None:
+    def _conversion_check(self, *, stops: bool = False) -> ConversionCheck | None:
         """Returns the check of the description that the network reads observations through."""
         if transition_of(self.config.network) != "changes":
             return None
         return ConversionCheck(
-            self.spec, has_learned_model=self.config.search.dynamics == "learned"
+            self.spec, has_learned_model=self.config.search.dynamics == "learned", stops=stops
         )
 
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
