@@ -49,13 +49,15 @@ class DryRun:
         """Prints the algorithm, the network and the choices that led to `config`.
 
         Raises:
-            ValueError: The settings do not suit the environment, or the run cannot resume.
+            ValueError: The settings do not suit the environment, or a saved run cannot take them.
         """
         from muzero.runtime.assembly.components import Builder  # slow to import
         from muzero.train.summary import aligned, plan, summary
 
         if config.resume:
-            checkpoint_to_resume(Path(config.resume))
+            # The settings of a run without a checkpoint, or of an exported agent, are shown too.
+            if any(Path(config.resume).glob("checkpoints/step_*[0-9]/config.json")):
+                checkpoint_to_resume(Path(config.resume))
             check(config)
         # The plan may be for a GPU that this machine lacks.
         builder = Builder.of(replace(config, runtime=replace(config.runtime, device="cpu")))

@@ -425,3 +425,15 @@ def test_league_and_best_episode_outlast_a_lost_worker(tmp_path):
     (games,) = saved.json("selfplay_state")["groups"]
     assert games["league"] == lasting["league"] and "env" not in games
     assert best_episode(saved) == (1, [0], 3)
+
+
+def test_lost_evaluation_is_repeated(tmp_path):
+    evaluator = actor(EVALUATOR)
+    actors = FakeActors(actor(LEARNER), evaluator)
+    with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
+        saver = make_saver(tmp_path, actors, checkpoints)
+        save(saver, actors, 40, evaluates=True)
+        actors.lose(evaluator)
+        saver.poll()
+        find(saver, actors, 3)
+    assert saver.evaluations.newest_step == 40
