@@ -83,15 +83,16 @@ def _replay(game: Any, reader: Any, record: dict[str, Any]) -> dict[str, Any]:
         if not state.is_chance_node():
             movers.append(state.current_player())
             who = "agent" if movers[-1] == seat else "opponent"
+            board = reader.read(state)
             positions.append(
                 {
-                    "board": _board(reader, state),
+                    "board": _cells(board),
                     "who": "opening" if number < num_opening else who,
-                    "move": reader.describe(state, reader.read(state), action).name,
+                    "move": reader.describe(state, board, action).name,
                 }
             )
         state.apply_action(action)
-    positions.append({"board": _board(reader, state), "who": "", "move": ""})
+    positions.append({"board": _cells(reader.read(state)), "who": "", "move": ""})
     ending = "the game was truncated" if record["cut"] else "the end"
     if len(record["actions"]) > MOST_MOVES:
         ending = "the rest of the game is not shown"
@@ -103,9 +104,8 @@ def _replay(game: Any, reader: Any, record: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-def _board(reader: Any, state: Any) -> Any:
+def _cells(board: Any) -> Any:
     """Return the cells as `[token, player]` pairs, or the position's text if it has no grid."""
-    board = reader.read(state)
     if not board.cells:
         return board.text
     return [cell and [cell.token, cell.player] for cell in board.cells]

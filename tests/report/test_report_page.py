@@ -25,6 +25,8 @@ def browser(tmp_path_factory):
 def test_settings_are_in_view_and_chart_labels_are_legible(browser):
     assert LONG_NAME in browser.texts(".settings td")
     assert browser.too_wide() == []
+    cells = "[...document.querySelectorAll('.settings :is(th, td)')]"
+    assert not browser.value(f"{cells}.some((e) => e.scrollWidth > e.clientWidth + 1)")
     sizes = browser.value(
         "[...document.querySelectorAll('.charts:not([hidden]) text')]"
         ".map((e) => parseFloat(getComputedStyle(e).fontSize) * e.getScreenCTM().a)"
