@@ -127,7 +127,9 @@ def settings(found: Settings | None) -> str:
     shown = f"<pre>{escape(commands)}</pre>" if commands else ""
     if found.differences:
         rows = [list(difference) for difference in found.differences]
-        shown += table(["setting", found.recipe or "default", "this run"], rows)
+        shown += table(["setting", "default", "this run"], rows)
+        if found.recipe:
+            shown += f"<p class=faint>The defaults are those of {escape(found.recipe)}.</p>"
     return shown and f"<div class=settings>{shown}</div>"
 
 
