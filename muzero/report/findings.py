@@ -109,7 +109,7 @@ def _of_scores(config: Config, table: MetricsTable) -> Findings | None:
     steps, scores = table.measured("selfplay/score")
     if not is_evaluated and len(scores) == 0:
         return None
-    last_quarter = np.count_nonzero(steps > 0.75 * steps.max(initial=0.0))
+    last_quarter = int(np.count_nonzero(steps > 0.75 * steps.max(initial=0.0)))
     played = _estimate(scores[-max(last_quarter, MIN_RECORDS) :])
     final = Estimate(means[-1], errors[-1]) if is_evaluated else played
     subject = "The agent scores" if is_evaluated else "With exploration, the last episodes scored"
