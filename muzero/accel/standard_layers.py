@@ -1,4 +1,7 @@
-"""Detects layers that were replaced or hooked, which a kernel would silently bypass."""
+"""Detects layers that were replaced or hooked, for which no kernel is tried.
+
+`verification.py` compares results, which would not show what a hook does on the side.
+"""
 
 from collections.abc import Iterator
 
@@ -10,6 +13,8 @@ from muzero.network.mlp import MLPFunctions
 _CALLED_BY_MLP = ("stem", "simsiam", "auxiliary_losses")
 """Submodules of an MLP that no kernel replaces. They may be of any type."""
 _TRAINING_ONLY = ("simsiam", "auxiliary_losses")
+_OPEN_TO_USERS = ("", "encoder", *_CALLED_BY_MLP)
+"""The network itself, and the submodules that may be a user's without disabling a kernel."""
 _TORCH_LAYERS = {
     *(nn.Conv2d, nn.Embedding, nn.GroupNorm, nn.Identity, nn.Linear),
     *(nn.ModuleList, nn.ReLU, nn.Sequential),
@@ -25,15 +30,28 @@ def replaced_layers(module: nn.Module) -> Iterator[nn.Module]:
             yield from child.modules()
 
 
-def is_unmodified(layer: nn.Module) -> bool:
-    """Return whether `layer` has no hooks, and no options that the kernels ignore."""
+def _is_hooked(layer: nn.Module) -> bool:
     hooks = (
         layer._forward_hooks,
         layer._forward_pre_hooks,
         layer._backward_hooks,
         layer._backward_pre_hooks,
     )
-    if any(hooks) or "forward" in vars(layer):
+    return any(hooks) or "forward" in vars(layer)
+
+
+def edited_layer(network: nn.Module) -> str | None:
+    """Return the name of a layer with a hook or a user's class, outside the parts meant for one."""
+    for name, layer in network.named_modules():
+        is_foreign = type(layer).__module__.partition(".")[0] not in ("muzero", "torch")
+        if name.partition(".")[0] not in _OPEN_TO_USERS and (is_foreign or _is_hooked(layer)):
+            return name
+    return None
+
+
+def is_unmodified(layer: nn.Module) -> bool:
+    """Return whether `layer` has no hooks, and no options that the kernels ignore."""
+    if _is_hooked(layer):
         return False
     if isinstance(layer, nn.Conv2d):
         return (layer.padding_mode, layer.dilation, layer.groups) == ("zeros", (1, 1), 1)

@@ -159,9 +159,9 @@ class LearnerConfig:
     where it is faster (residual networks on CPUs with AVX512_BF16, Ampere or newer GPUs). Counts,
     tables and boards with numbers always use float32.
     """
-    backend: str = one_of("auto", "torch", default="auto")
-    """`auto` uses fused forward and backward kernels on a CPU; `torch` uses only PyTorch modules
-    and autograd, to check a suspicious result.
+    backend: str = one_of("auto", "strict", "torch", default="auto")
+    """`auto` uses fused forward and backward kernels on a CPU, if they reproduce the modules.
+    `strict` fails if one does not. `torch` uses only PyTorch modules and autograd.
     """
     compile: bool = False
     """Compile the learner's networks with torch.compile."""

@@ -140,9 +140,9 @@ class SearchConfig:
     (CPUs with AVX512_BF16, Ampere or newer GPUs). scripts/check_bfloat16.py measures the error.
     Counts, tables and boards with numbers always use float32.
     """
-    backend: str = one_of("auto", "torch", default="auto")
-    """`auto` uses compiled kernels for the built-in networks on a CPU, and CUDA graphs on a GPU;
-    `torch` calls the network's PyTorch modules, to check a suspicious result.
+    backend: str = one_of("auto", "strict", "torch", default="auto")
+    """`auto` uses CUDA graphs on a GPU, and compiled kernels on a CPU if they reproduce the
+    network's modules. `strict` fails if one does not. `torch` only calls the PyTorch modules.
     """
     device: str = one_of("auto", "cpu", "learner", default="learner")
     """Where searches run the network: on the `cpu`, or on the `learner`'s kind of device. `auto`,

@@ -16,18 +16,32 @@ MIN_TRANSFORMED_BATCH = 4
 """Transformed kernels are up to 13 times as large, so loading them dominates smaller batches."""
 
 
+def prefers_transform(batch_size: int, bfloat16: bool, num_threads: int) -> bool:
+    """Returns whether the Toom-Cook convolution is faster, on a board that it suits."""
+    return not bfloat16 and num_threads == 1 and batch_size >= MIN_TRANSFORMED_BATCH
+
+
 class BoardEvaluator(ModuleEvaluator):
-    """Runs the tower as a compiled kernel, and the other layers as float32 PyTorch modules."""
+    """Runs the tower as a compiled kernel, and the other layers as float32 PyTorch modules.
+
+    Args:
+        transforms: The result of `prefers_transform`.
+    """
 
     _network: BoardNetwork
 
     def __init__(
-        self, network: BoardNetwork, *, batch_size: int, bfloat16: bool, num_threads: int
+        self,
+        network: BoardNetwork,
+        *,
+        batch_size: int,
+        bfloat16: bool,
+        num_threads: int,
+        transforms: bool,
     ) -> None:
         super().__init__(network, torch.device("cpu"), torch.float32)
         self._tower: ToomCookTower | CompiledTower
-        is_faster = not bfloat16 and num_threads == 1 and batch_size >= MIN_TRANSFORMED_BATCH
-        if is_faster and suits_transform(self._network.tower):
+        if transforms and suits_transform(self._network.tower):
             self._tower = ToomCookTower(self._network.tower)
         else:
             self._tower = CompiledTower(

@@ -1,20 +1,24 @@
-"""The table of compiled CPU evaluators, by the exact type of a network."""
+"""The table of compiled CPU evaluators. One is used once it has reproduced a network's outputs."""
 
 from collections.abc import Callable
-from typing import Any
+from functools import partial
+from typing import Any, NamedTuple
 
 from muzero.accel.action_values.network import has_fused_form
 from muzero.accel.inference.mlp import FusedMLP
 from muzero.accel.inference.resnet import FusedResNet, is_fusable
 from muzero.accel.interface import Evaluator
 from muzero.accel.standard_layers import has_builtin_layers
+from muzero.accel.verification import report_edited_layer, report_mismatch
 from muzero.frozen.compiled import FusedStochasticMLP
 from muzero.frozen.networks.chance_mlp import StochasticMLP
 from muzero.inference.action_value_evaluator import ActionValueEvaluator
-from muzero.inference.board_evaluator import BoardEvaluator
+from muzero.inference.board_evaluator import BoardEvaluator, prefers_transform
 from muzero.inference.grid_evaluator import GridEvaluator
+from muzero.inference.kernel_check import NUM_POSITIONS, MakeEvaluator, evaluator_difference
 from muzero.layouts.board.network import BoardNetwork
 from muzero.layouts.grid.network import GridNetwork
+from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
@@ -23,28 +27,66 @@ COMPILED_MLPS: dict[type, Callable[..., Evaluator]] = {
     MLPNetwork: FusedMLP,
     StochasticMLP: FusedStochasticMLP,
 }
+_COMPILED = (*COMPILED_MLPS, ResNetNetwork, BoardNetwork, GridNetwork, ActionValueNetwork)
 """By exact type: the kernels read the layers directly and would bypass a subclass's methods."""
 
 
+class _Candidate(NamedTuple):
+    """The evaluator that was written for a network."""
+
+    modules: str
+    """What it replaces, for messages."""
+    make: MakeEvaluator
+    make_trial: MakeEvaluator
+    """Builds the same kernels for `evaluator_difference`."""
+
+
 def compiled_evaluator(
-    network: MuZeroNetwork, batch_size: int, bfloat16: bool, num_threads: int
+    network: MuZeroNetwork, batch_size: int, bfloat16: bool, num_threads: int, backend: str
 ) -> Evaluator | None:
-    """Return a compiled evaluator for the network, or None if it is not supported."""
-    options: dict[str, Any] = {
-        "batch_size": batch_size,
-        "bfloat16": bfloat16,
-        "num_threads": num_threads,
-    }
+    """Return a compiled evaluator that reproduces the network, or None if there is none.
+
+    Raises:
+        ValueError: `backend` is `strict`, and the network differs from what its kernel computes.
+    """
+    if type(network) not in _COMPILED:
+        return None
+    report_edited_layer(network, "search", backend)
+    candidate = _candidate(network, batch_size, bfloat16, num_threads)
+    if candidate is None:
+        return None
+    if (difference := evaluator_difference(network, candidate.make_trial)) is not None:
+        report_mismatch(candidate.modules, difference, "search", backend)
+        return None
+    return candidate.make(network)
+
+
+def _candidate(
+    network: MuZeroNetwork, batch_size: int, bfloat16: bool, num_threads: int
+) -> _Candidate | None:
+    name = type(network).__name__
+
+    def sized(modules: str, kind: Callable[..., Evaluator], **own: Any) -> _Candidate:
+        return _Candidate(
+            modules,
+            partial(kind, batch_size=batch_size, bfloat16=bfloat16, num_threads=num_threads, **own),
+            partial(kind, batch_size=NUM_POSITIONS, bfloat16=False, num_threads=1, **own),
+        )
+
     if type(network) is GridNetwork and not bfloat16:
-        return GridEvaluator(network)
+        modules = "GridTower, GridPrediction or GridTransition"
+        return _Candidate(modules, GridEvaluator, GridEvaluator)
     if has_fused_form(network) and not bfloat16:
-        return ActionValueEvaluator(network)
+        return _Candidate(name, ActionValueEvaluator, ActionValueEvaluator)
     if not has_builtin_layers(network):
         return None
     if type(network) in COMPILED_MLPS:
-        return COMPILED_MLPS[type(network)](network, **options)
+        return sized(name, COMPILED_MLPS[type(network)])
     if type(network) is ResNetNetwork and is_fusable(network):
-        return FusedResNet(network, **options)
+        return sized(name, FusedResNet)
     if type(network) is BoardNetwork and network.tower.towers.norm != "group":
-        return BoardEvaluator(network, **options)
+        transforms = prefers_transform(batch_size, bfloat16, num_threads)
+        return sized(
+            "the Tower or the heads of BoardNetwork", BoardEvaluator, transforms=transforms
+        )
     return None

@@ -25,11 +25,16 @@ class ModuleEvaluator:
 
     A network is converted to `dtype`, unless one of its modules has `needs_float32`. Its inputs,
     weights and latents then stay in float32, and only matrix multiplications use `dtype`.
+
+    Args:
+        folds: Whether to fold BatchNorm, which bypasses those layers.
     """
 
     num_spare_rows = 0
 
-    def __init__(self, network: MuZeroNetwork, device: torch.device, dtype: torch.dtype):
+    def __init__(
+        self, network: MuZeroNetwork, device: torch.device, dtype: torch.dtype, folds: bool = True
+    ):
         is_mixed = any(getattr(module, "needs_float32", False) for module in network.modules())
         self._autocast: Callable[[], AbstractContextManager[object]] = nullcontext
         if is_mixed and dtype != torch.float32:
@@ -43,14 +48,18 @@ class ModuleEvaluator:
         self._is_image = len(shape) == 3
         # Channels-last latents are gathered and scattered without a change of layout.
         self.memory_shape = (*shape[1:], shape[0]) if self._is_image else tuple(shape)
-        self._unfolded = unfolded(network)
-        self._network = folded(self._unfolded).to(device=device, dtype=dtype)
+        plain = unfolded(network)
+        self._unfolded = plain if folds else None
+        self._network = (folded(plain) if folds else plain).to(device=device, dtype=dtype)
         if self._is_image:
             self._network = self._network.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
 
     def load(self, state: Mapping[str, Tensor]) -> None:
         """Load a state dict in place, so that captured CUDA graphs stay valid."""
-        load_folded(self._network, self._unfolded, state)
+        if self._unfolded is None:
+            self._network.load_state_dict(state)
+        else:
+            load_folded(self._network, self._unfolded, state)
 
     @torch.inference_mode()
     def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
@@ -112,8 +121,14 @@ class StochasticEvaluator(ModuleEvaluator):
 
     _network: StochasticNetwork
 
-    def __init__(self, network: StochasticNetwork, device: torch.device, dtype: torch.dtype):
-        super().__init__(network, device, dtype)
+    def __init__(
+        self,
+        network: StochasticNetwork,
+        device: torch.device,
+        dtype: torch.dtype,
+        folds: bool = True,
+    ):
+        super().__init__(network, device, dtype, folds)
         self._codes = torch.eye(network.num_chance_codes, device=device, dtype=self.memory_dtype)
 
     @torch.inference_mode()

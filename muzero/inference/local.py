@@ -22,6 +22,7 @@ from muzero.inference.base import NetworkModel, NodeArray, check_sizes
 from muzero.inference.board_evaluator import BoardEvaluator
 from muzero.inference.compiled import COMPILED_MLPS, compiled_evaluator
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
+from muzero.inference.kernel_check import can_fold
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
@@ -51,6 +52,7 @@ class LocalModel(NetworkModel):
         bfloat16: Whether to compute and store latents in bfloat16, if the network allows it. Heads
             are decoded in float32.
         backend: `torch` calls the network's modules; `auto` uses kernels or CUDA graphs if it can.
+            `strict` raises a ValueError where `auto` drops a kernel that differs from its modules.
         cuda_graph: Whether to replay steps as CUDA graphs on a CUDA device.
         num_threads: Number of CPU threads that split each batch. Does not affect results.
         version: Version of the network's current weights.
@@ -225,31 +227,34 @@ def make_evaluator(
     backend: str = "auto",
 ) -> Evaluator:
     """Return the fastest available evaluator for `network` on `device`."""
-    if backend not in ("auto", "torch"):
-        raise ValueError(f"search.backend is {backend!r}; it must be auto or torch")
-    cuda_graph = cuda_graph and backend == "auto"
+    if backend not in ("auto", "strict", "torch"):
+        raise ValueError(f"search.backend is {backend!r}; it must be strict, auto or torch")
+    cuda_graph = cuda_graph and backend != "torch"
     if bfloat16 and not network.allows_bfloat16:
         _logger.info("search.bfloat16: it would round this task's states, so searches use float32")
         bfloat16 = False
     dtype = torch.bfloat16 if bfloat16 else torch.float32
     compiled: Evaluator | None = None
-    if device.type == "cpu" and backend == "auto":
+    if device.type == "cpu" and backend != "torch":
         unit = bfloat16_unit() if bfloat16 else "float32"
         if unit is not None:
-            compiled = compiled_evaluator(network, batch_size, bfloat16, num_threads)
+            compiled = compiled_evaluator(network, batch_size, bfloat16, num_threads, backend)
         if bfloat16:
             _logger.info("search.bfloat16: %s", _describe_bfloat16(unit, compiled is not None))
     uses_graphs = device.type == "cuda" and cuda_graph
-    if isinstance(network, StochasticNetwork):
-        if not uses_graphs:
-            way = "as PyTorch modules" if compiled is None else "compiled"
-            _logger.info("network.num_chance_codes: search networks run %s", way)
-            return compiled or StochasticEvaluator(network, device, dtype)
-        chance = StochasticEvaluator(network, device, dtype)
-        return ChanceGraphEvaluator(chance, device, batch_size=batch_size)
+    if isinstance(network, StochasticNetwork) and not uses_graphs:
+        way = "as PyTorch modules" if compiled is None else "compiled"
+        _logger.info("network.num_chance_codes: search networks run %s", way)
     if compiled is not None:
         return compiled
-    modules = ModuleEvaluator(network, device, dtype)
+
+    folds = can_fold(network, backend)
+    if isinstance(network, StochasticNetwork):
+        chance = StochasticEvaluator(network, device, dtype, folds)
+        return (
+            ChanceGraphEvaluator(chance, device, batch_size=batch_size) if uses_graphs else chance
+        )
+    modules = ModuleEvaluator(network, device, dtype, folds)
     return GraphEvaluator(modules, device, batch_size=batch_size) if uses_graphs else modules
 
 
@@ -262,7 +267,7 @@ def choose_search_device(
     finished a small MLP.
     """
     is_mlp = type(network) in COMPILED_MLPS
-    is_compiled = backend == "auto" and is_mlp and has_builtin_layers(network)
+    is_compiled = backend != "torch" and is_mlp and has_builtin_layers(network)
     prefers_cpu = is_compiled and network.num_parameters() <= MAX_CPU_PARAMETERS
     if setting == "cpu" or (setting == "auto" and prefers_cpu):
         return torch.device("cpu")

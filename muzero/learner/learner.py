@@ -6,7 +6,8 @@ the gradients. `gradients`, `apply` and `keep_up` are the pieces that replicas u
 
 import logging
 import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
+from copy import deepcopy
 from dataclasses import replace
 from functools import cache, partial
 from typing import Any
@@ -15,6 +16,8 @@ import torch
 from torch import Tensor
 
 from muzero.accel.out_of_memory import LEARNER_ADVICE, explain_out_of_memory
+from muzero.accel.training.apply import TrainingKernels
+from muzero.accel.verification import Results, perturb, report_edited_layer
 from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
 from muzero.learner.augment import make_augmentation
@@ -32,8 +35,16 @@ from muzero.learner.device.replication import Alone
 from muzero.learner.device.transfer import FrameMirror, make_mirror, to_host
 from muzero.learner.diagnostics import LearnerReport, divergence_report
 from muzero.learner.fused.step import FusedStep, can_fuse
+from muzero.learner.gradient_check import is_builtin
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.inputs import Inputs, check_targets, to_inputs
+from muzero.learner.kernel_check import (
+    Kernels,
+    step_results,
+    verify_fused_step,
+    verify_layer_kernels,
+)
+from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.learner.losses.registry import make_objective, requirements
 from muzero.learner.optimizer import laid_out_as, optimizer_tensors, restore_optimizer
 from muzero.learner.pace import Pace
@@ -129,6 +140,12 @@ class Learner(TrainingStep):
         self._device_step: DeviceStep | None = None
         self._pending: Callable[[], LearnerReport] | None = None
         self._fused = self._make_fused_step()
+        self._is_fused_verified = False
+        self._unverified: TrainingKernels | None = None
+        if config.backend != "torch" and self.device.type == "cpu" and not config.compile:
+            if is_builtin(network):
+                report_edited_layer(network, "learner", config.backend)
+            self._unverified = self._layer_kernels()
 
     @property
     def is_asynchronous(self) -> bool:
@@ -173,6 +190,44 @@ class Learner(TrainingStep):
             return report
         return self._step(batch, self._inputs(batch) if inputs is None else inputs)
 
+    def _layer_kernels(self, kinds: Collection[type] | None = None) -> TrainingKernels:
+        targets = [] if self.target is None else [self.target.network]
+        return TrainingKernels(self.network, *targets, kinds=kinds)
+
+    def _compute_gradients(
+        self, batch: Batch, inputs: Inputs
+    ) -> tuple[LearnerReport, Callable[[], str]]:
+        """Verifies the kernels of the layers on the first batch, and uses them from then on."""
+        if (kernels := self._unverified) is not None:
+            trial = partial(self._trial_step, batch)
+            if verify_layer_kernels(trial, self.network, kernels.kinds, self.config.backend):
+                self._kernels = kernels.applied
+            self._unverified = None
+        return super()._compute_gradients(batch, inputs)
+
+    def _trial_step(self, batch: Batch, kernels: Kernels, network: MuZeroNetwork) -> Results:
+        """Takes the first step of another learner, with a copy of `network` and these kernels."""
+        trial = Learner(
+            deepcopy(network),
+            replace(self.config, backend="torch", max_nonfinite_steps=2),
+            uses_target_network=self.target is not None,
+            discount=self._objective.context.discount,
+        )
+        trial._warns = trial._must_check_gradients = False
+        if trial.target is not None:  # or it would not matter which of the networks is called
+            perturb(trial.target.network)
+        if kernels.layers is not None:
+            trial._kernels = trial._layer_kernels(kernels.layers).applied
+        if kernels.is_fused:
+            assert isinstance(trial._objective, ActionValueObjective)
+            trial._fused = FusedStep(trial._objective, trial._optimizer)
+            trial._is_fused_verified = True
+
+        report = trial.step(batch)
+        self._optimizer.zero_grad()  # a copied monkeypatch may still call the original layer
+        statistics = dict(trial.network.named_buffers()) | trial._objective.state
+        return step_results(report, statistics, optimizer_tensors(trial._optimizer, trial.network))
+
     def _make_fused_step(self) -> FusedStep | None:
         return FusedStep(self._objective, self._optimizer) if can_fuse(self._objective) else None
 
@@ -185,6 +240,13 @@ class Learner(TrainingStep):
         if self._fused is None or not is_alone or not self._fused.accepts(batch):
             return None
         check_targets(batch)
+        if not self._is_fused_verified:
+            trial = partial(self._trial_step, batch)
+            if not verify_fused_step(trial, self.network, self.config.backend):
+                self._fused = None
+                return None
+            self._is_fused_verified = True
+
         step, last_step, weight, known = self.num_steps_done, self.last_step, batch.weight, {}
         if self._importance is not None:
             known["importance_exponent"] = exponent = self._importance.exponent(step, last_step)

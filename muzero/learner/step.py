@@ -11,7 +11,6 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from muzero.accel.training.apply import TrainingKernels
 from muzero.learner.device.replication import Alone, Synchronization
 from muzero.learner.device.transfer import to_device
 from muzero.learner.diagnostics import (
@@ -73,9 +72,8 @@ class TrainingStep:
         """The tensors that data-parallel replicas may average. They are not copies."""
         self._loss = torch.compile(objective.loss) if config.compile else objective.loss
         self._kernels: Callable[[], AbstractContextManager[None]] = nullcontext
-        if config.backend == "auto" and device.type == "cpu" and not config.compile:
-            targets = [] if target is None else [target.network]
-            self._kernels = TrainingKernels(network, *targets).applied
+        """Applies the kernels of the layers, once the `Learner` has verified them."""
+        self._warns = True
 
     @property
     def seconds_left(self) -> float | None:
@@ -107,7 +105,7 @@ class TrainingStep:
         scalars, results = self._backward(inputs, all_metrics=wants_all)
         report = read_results(list(scalars), results.cpu().numpy())
         report.metrics.update(known)
-        if wants_all:
+        if wants_all and self._warns:
             self._objective.warn(report.metrics)
         if report.skipped:
             for buffer, saved in zip(self._buffers, saved_buffers, strict=True):

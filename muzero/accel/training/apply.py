@@ -1,6 +1,6 @@
-"""Applies the fused training kernels to a plain network, from outside and by exact type."""
+"""Applies the fused training kernels to a plain network, from outside."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 
 from torch import nn
@@ -44,10 +44,14 @@ class TrainingKernels:
 
     A kernel reads the parameters of a module instead of calling it. A module therefore stays on
     PyTorch if it is a subclass, or if a layer inside it has been replaced or has hooks. Built-in
-    layers inside a custom network do get their kernels.
+    layers inside a custom network do get their kernels. Their results are not checked here; the
+    learner and the search do that before they use them.
 
     The networks are changed only within `applied`, so their copies, pickles and state dicts are
     those of plain networks.
+
+    Args:
+        kinds: Limits the kernels to these classes of modules.
 
     Example:
         >>> kernels = TrainingKernels(network)
@@ -55,13 +59,17 @@ class TrainingKernels:
         ...     unrolled = network.unroll(observation, action)
     """
 
-    def __init__(self, *networks: nn.Module) -> None:
+    def __init__(self, *networks: nn.Module, kinds: Collection[type] | None = None) -> None:
         self._modules = [
             (module, type(module), _SUBSTITUTES[type(module)])
             for network in networks
             for module in network.modules()
-            if type(module) in _SUBSTITUTES and _can_substitute(module)
+            if type(module) in _SUBSTITUTES
+            and _can_substitute(module)
+            and (kinds is None or type(module) in kinds)
         ]
+        self.kinds = list(dict.fromkeys(plain for _, plain, _ in self._modules))
+        """The classes of the modules that get a kernel."""
 
     @contextmanager
     def applied(self) -> Iterator[None]:

@@ -44,7 +44,8 @@ def can_fuse(objective: Objective[Any]) -> TypeGuard[ActionValueObjective]:
         return False
     is_small = config.batch_size * network.num_parameters() <= MAX_SHARED_WORK
     return (
-        (config.backend, config.optimizer) == ("auto", "adamw")
+        config.backend != "torch"
+        and config.optimizer == "adamw"
         and not (config.compile or config.bfloat16 or objective.context.augmentation)
         and (is_small or torch.get_num_threads() == 1)
         and network.embedding is None
