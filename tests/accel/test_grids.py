@@ -84,6 +84,7 @@ def test_searches_get_the_same_edges_after_loading_weights(case, calls):
         assert not calls
         other = make(*CASES[case], seed=1)[0]
         model = LocalModel(other, batch_size=BATCH, num_nodes=2, discount=0.9, backend=backend)
+        calls.clear()  # those of the verification
         model.load(network.state_dict(), 1)
         root = model.roots(observation.numpy())
         edge = model.recurrent(Selection(rows, 0 * rows, action.int().numpy(), 0 * rows + 1))

@@ -116,12 +116,14 @@ def autograd_calls(monkeypatch):
     ],
 )
 def test_fused_steps_match_pytorch(autograd_calls, actions, options, settings, reward_scale):
-    fused = learner_of(network_of(actions, options), **settings)
+    fused = learner_of(network_of(actions, options), **settings, backend="strict")
     plain = learner_of(network_of(actions, options), **settings, backend="torch")
     for step in range(7):
         batch = batch_of(step, actions, reward_scale)
-        found, expected = fused.step(batch), plain.step(batch)
-        assert len(autograd_calls) == step + 1
+        expected = plain.step(batch)
+        autograd_calls.clear()
+        found = fused.step(batch)
+        assert step == 0 or not autograd_calls  # the first step is verified against PyTorch
         assert found.metrics == pytest.approx(expected.metrics, rel=2e-3, abs=1e-5 * reward_scale)
         tolerance = 1e-4 * expected.priorities.max()
         np.testing.assert_allclose(found.priorities, expected.priorities, atol=tolerance)
@@ -168,6 +170,8 @@ def test_what_the_fused_step_would_ignore_stays_on_pytorch(autograd_calls, chang
     network.dynamics.bias_0.requires_grad_(change != "frozen")
     learner = learner_of(network, optimizer="sgd" if change == "optimizer" else "adamw")
     learner.step(batch_of(0, PLAIN))
+    autograd_calls.clear()
+    learner.step(batch_of(1, PLAIN))
     assert len(autograd_calls) == 1
 
 
