@@ -35,10 +35,12 @@ def verify_layer_kernels(
     if difference is None:
         return True
 
-    suspects = {"the cross-entropy losses or their Support": Kernels(())}
+    # The first suspect has no kernel: a custom network or loss may fail by itself.
+    name = type(network).__name__
+    suspects = {name: Kernels(), "the cross-entropy losses or their Support": Kernels(())}
     suspects |= {kind.__name__: Kernels([kind]) for kind in layers}
-    culprits = (name for name, only in suspects.items() if _difference(trial, network, only))
-    report_mismatch(next(culprits, type(network).__name__), difference, "learner", backend)
+    culprits = (each for each, only in suspects.items() if _difference(trial, network, only))
+    report_mismatch(next(culprits, name), difference, "learner", backend)
     return False
 
 
