@@ -41,6 +41,7 @@ class GymReader:
         names = [".".join(map(str, path)) for path, x in leaves for _ in range(spaces.flatdim(x))]
         self._diagram = None if layout is None else layout.diagram(self._sample(), names)
         self._moves: WeakKeyDictionary[Node, dict[int, MoveText]] = WeakKeyDictionary()
+        self._rendered: dict[Row, Node] = {}
 
     def read(self, state: GymPosition) -> Board:
         """Returns the board of `state`."""
@@ -139,7 +140,11 @@ class GymReader:
         """Returns what `render` returns or prints; None if the game cannot render."""
         printed = io.StringIO()
         with self._game.lock:
-            self._game.replay(row, node)
+            try:
+                self._game.replay(row, node, self._rendered.pop(row, None))
+            except ValueError:  # the previous `render` may have changed the game
+                self._game.replay(row, node)
+            self._rendered[row] = node
             try:
                 with contextlib.redirect_stdout(printed):
                     shown: Any = row.unwrapped.render()

@@ -163,10 +163,15 @@ class GymGame:
             assert node.row is not None
             return node.row
 
-    def replay(self, row: Row, node: Node) -> None:
-        """Brings `row` to a real position. Raises ValueError if the game turns out differently."""
-        reached = None
-        for known in node.line():
+    def replay(self, row: Row, node: Node, current: Node | None = None) -> None:
+        """Brings `row` to a real position. Raises ValueError if the game turns out differently.
+
+        Args:
+            current: The position that `row` is in. If it precedes `node`, the game continues there.
+        """
+        line = node.line()
+        reached = current if current in line else None
+        for known in line if reached is None else line[reached.depth + 1 :]:
             if reached is None:
                 reached = self._reset(row, known.action)
             else:
