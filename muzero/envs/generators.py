@@ -4,7 +4,6 @@ import random
 import sys
 from collections import deque
 from collections.abc import Iterable
-from functools import lru_cache
 from itertools import islice
 from types import BuiltinMethodType, MethodType, ModuleType
 from typing import Any
@@ -57,14 +56,11 @@ def _parts(value: Any) -> Iterable[Any]:
     return list(getattr(value, "__dict__", {}).values())
 
 
-@lru_cache(maxsize=1_024)
-def _is_generator_type(kind: type, torch: Any) -> bool:
-    usual = (*GENERATOR_TYPES, *([torch.Generator] if torch else []))
-    return issubclass(kind, usual) and not issubclass(kind, random.SystemRandom)  # it has no state
-
-
 def _is_generator(value: Any) -> bool:
-    return _is_generator_type(type(value), sys.modules.get("torch"))
+    kind = type(value)  # `isinstance` would ask lazy modules and proxies for their `__class__`
+    if issubclass(kind, GENERATOR_TYPES):
+        return not issubclass(kind, random.SystemRandom)  # it has no state
+    return kind is getattr(sys.modules.get("torch"), "Generator", None)
 
 
 def position_of(generator: Any) -> Any:

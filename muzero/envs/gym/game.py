@@ -16,7 +16,6 @@ from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from operator import attrgetter
-from types import SimpleNamespace
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -24,7 +23,7 @@ import numpy.typing as npt
 
 from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray, EnvSpec
-from muzero.envs.display import format_action
+from muzero.envs.display import format_action, format_observation
 from muzero.envs.game import GYMNASIUM, Information
 from muzero.envs.global_generators import seeded_globals
 from muzero.envs.gym.adapter import Info, Row, make_row, not_deterministic
@@ -307,11 +306,6 @@ class GymGame:
                         return f"a copy made with {self._copier.method} differs from it"
         return None
 
-    @property
-    def lookahead(self) -> Any:
-        """Holds the `copy_problem` as `problem`."""
-        return SimpleNamespace(problem=self.copy_problem)
-
     def require_copies(self, feature: str) -> None:
         """Raises ValueError, which names the `feature`, if copies fail or would reveal a secret."""
         others = (
@@ -349,11 +343,7 @@ class GymPosition:
     def __str__(self) -> str:
         if self._node is None:
             return "before the start"
-        with np.printoptions(threshold=np.iinfo(np.int32).max, linewidth=200):
-            observation = self._node.observation
-            if not isinstance(observation, dict):
-                return str(observation)
-            return "\n".join(f"{name}:\n{x}" for name, x in observation.items() if name != MASK)
+        return format_observation(self._node.observation)
 
     @property
     def node(self) -> Node:

@@ -16,12 +16,12 @@ import numpy as np
 from muzero.config.environments import GymConfig
 from muzero.envs.game import Information
 from muzero.envs.global_generators import global_generators_restored
+from muzero.envs.gym.declaration import declared_by
 from muzero.envs.gym.pettingzoo import AECAdapter
 from muzero.envs.gym.players import once_per_game
 from muzero.envs.gym.scripted_draws import Change, Drawn
 from muzero.envs.gym.simulator import FirstOfBatch
 from muzero.envs.gym.twins import MAX_GAMES, Played, Script, TwinPlayer, View
-from muzero.envs.task.declaration import declaration
 from muzero.envs.task.description import DECLARED, declared_properties
 
 START_TRIALS, START_STEPS = 160, 3_000
@@ -51,9 +51,9 @@ def measure_information(config: GymConfig) -> Information:
     Raises:
         ValueError: The environment cannot be created, or its declaration is invalid.
     """
-    declared = declared_properties(config.name, declaration(config))
     with global_generators_restored(), closing(TwinPlayer(config)) as player:
-        inner = player.unwrapped
+        declared = declared_properties(config.name, declared_by(config.name, player.env))
+        inner = player.env.unwrapped
         if isinstance(inner, FirstOfBatch):  # nothing copies or shows it, and it may be large
             return Information(has_chance=declared.get("has_chance", False))
         game = inner.game.unwrapped if isinstance(inner, AECAdapter) else inner

@@ -88,7 +88,7 @@ class TwinPlayer:
         self._row = make_row(self._config, 1)
         self._draws = ScriptedDraws(self._row.env)
         self._everything = np.ones(self._row.num_actions, np.bool_)
-        self.unwrapped = self._row.unwrapped
+        self.env = self._row.env
         self.num_steps = 0
 
     def close(self) -> None:

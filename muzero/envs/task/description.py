@@ -14,7 +14,9 @@ from muzero.envs.symmetry import Symmetries
 from muzero.layouts.base import Layout
 from muzero.layouts.plain import to_plain
 from muzero.layouts.registry import all_layouts, as_entry
+from muzero.layouts.released import former_declarations
 
+METADATA_KEY = "muzero"
 DECLARED = "declared by the environment"
 """The evidence for a property that `metadata["muzero"]` gives."""
 VERIFIED = "rewards_verified"
@@ -102,6 +104,21 @@ class TaskDescription(Properties):
             source = f" ({self.evidence[name]})" if name in self.evidence else ""
             lines.append(f"{name}: {text}{source}")
         return lines
+
+
+def merged_declarations(name: str, owners: list[Any]) -> dict[str, Any]:
+    """Merges the declarations of an environment and its wrappers. The outermost wins."""
+    declared: dict[str, Any] = {}
+    for owner in reversed(owners):
+        metadata = getattr(owner, "metadata", None) or {}
+        own = metadata.get(METADATA_KEY, {})
+        if not isinstance(own, Mapping):
+            known = ", ".join(each.name for each in fields(Properties))
+            raise ValueError(
+                f'{name}: metadata["{METADATA_KEY}"] is {own!r}; make it a dict with any of {known}'
+            )
+        declared |= former_declarations(owner, metadata) | dict(own)
+    return declared
 
 
 def declared_properties(name: str, entries: Mapping[str, Any]) -> dict[str, Any]:
