@@ -18,5 +18,9 @@ network:
   reward_support_size: 17
   support_transform: false
 
+learner:
+  # Only a pole that hangs for the whole horizon has a value beyond the support.
+  allow_clamping: true
+
 evaluation:
   noise: 0.0

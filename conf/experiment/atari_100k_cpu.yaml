@@ -42,6 +42,8 @@ replay:
   samples_per_insert: 5.0
 
 learner:
+  # The supports are narrow on purpose, and the recipe was tuned with them.
+  allow_clamping: true
   num_steps: 4_500
   batch_size: 128
   num_unroll_steps: 2

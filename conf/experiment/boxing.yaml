@@ -46,6 +46,8 @@ replay:
   samples_per_insert: 2.0
 
 learner:
+  # The supports are narrow on purpose, and the recipe was tuned with them.
+  allow_clamping: true
   num_steps: 15_000
   batch_size: 128
   learning_rate: 3e-3

@@ -26,6 +26,8 @@ replay:
   samples_per_insert: 64.0
 
 learner:
+  # The supports are narrow on purpose, and the recipe was tuned with them.
+  allow_clamping: true
   num_steps: 6_000
 
 evaluation:
