@@ -84,6 +84,23 @@ def test_training_stops_at_a_misread_cell():
         check(np.full((1, 1, 4, 4), 6, np.uint8))
 
 
+def test_self_play_stops_at_a_misread_cell_unless_that_is_allowed(monkeypatch):
+    strict = builder(walk("codes")).selfplay()
+    lenient = builder(f"{walk('codes')} selfplay.allow_misreading=true").selfplay()
+    observe = Walk._observe
+
+    def with_new_codes(env):
+        codes, info = observe(env)
+        codes[0, :2] = 8, 9
+        return codes, info
+
+    monkeypatch.setattr(Walk, "_observe", with_new_codes)
+    for selfplay in (lenient, strict, lenient):
+        selfplay.play(0)
+    with pytest.raises(ValueError, match="values 8 and 9"):
+        strict.play(0)
+
+
 def test_board_levels_that_the_network_would_merge_stay_numbers():
     frames = np.float32([[0, 1e-6, 2e-6] * 3])
     planes = split_levels(np.arange(9).reshape(1, 3, 3), frames)
