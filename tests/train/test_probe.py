@@ -10,6 +10,7 @@ from gymnasium import spaces
 from muzero.check_environment import main as check_command
 from muzero.config.compose import compose
 from muzero.train.resolve.order import complete
+from tests.train.commands import adapted
 
 
 class Harvest(gymnasium.Env):
@@ -105,3 +106,13 @@ def test_quoridor_is_reported_by_training_and_by_the_checker(game, omits, caplog
     printed = capsys.readouterr().out
     assert ("had different legal actions" in printed) == omits
     assert ("no problem found" in printed) != omits
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    ("settings", "depth"),
+    [([], 1), (["search.dynamics=rules"], None), (["search.max_depth=3"], 3)],
+)
+def test_a_model_of_a_game_that_omits_state_is_searched_one_move_deep(settings, depth):
+    game = "env=open_spiel", "env.game=quoridor", "+env.parameters.board_size=4"
+    assert adapted(*game, *settings).search.max_depth == depth

@@ -67,6 +67,11 @@ class RandomPlay:
         return self.rewards.size
 
     @property
+    def omits_state(self) -> bool:
+        """Whether observations often fail to determine the legal actions. Go's ko is rarer."""
+        return self.num_aliased > RARE_CHANCE * self.num_steps
+
+    @property
     def finished(self) -> float:
         """Fraction of the games that played at least one whole episode."""
         return float(np.mean(np.any(self.onward == 0.0, axis=0)))
@@ -235,8 +240,7 @@ def omitted_state(config: EnvConfig, played: RandomPlay) -> str | None:
         f"{played.num_steps:,} random positions, an observation that had been seen before had "
         "different legal actions. Unless the network observes the mask, as that of action values "
         f"does, it cannot tell such positions apart, which limits how well it can play. {fix}, or "
-        "raise env.num_stacked_frames if recent frames reveal that state. Otherwise "
-        "search.max_depth=1 keeps a learned model from searching moves that are illegal"
+        "raise env.num_stacked_frames if recent frames reveal that state"
     )
 
 

@@ -1,10 +1,12 @@
 """The training, search and budget settings of a two-player game whose network has been chosen."""
 
+from dataclasses import replace
+
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
-from muzero.envs.registry import why_no_matches
+from muzero.envs.registry import describe_env, why_no_matches
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.registry import network_layout
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
@@ -190,6 +192,14 @@ def _fit_capacity(command: Command, spec: EnvSpec, follows_rule: bool) -> Comman
     return command
 
 
+def _omits_state(command: Command) -> bool:
+    """Returns whether a model of changes lacks what it needs to know the legal moves."""
+    config = command.config
+    if config.network.transition != "changes":
+        return False
+    return command.probe.played(replace(config, env=describe_env(config.env))).omits_state
+
+
 def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
     """Trades the search's depth for breadth in the games where depth is expensive."""
     has_rules = command.composed.search.dynamics == "rules"
@@ -205,6 +215,9 @@ def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Comma
             # Only chance codes let a search or an unroll continue after an afterstate.
             deeper = "selfplay.max_depth", "selfplay.reuse_subtree", "learner.num_unroll_steps"
             command = command.reject("search.max_depth", "env.stochastic", *deeper)
+    elif not has_rules and _omits_state(command):
+        reason = "observations omit state, so a deeper search would play illegal moves"
+        command = command.choose({"search.max_depth": 1}, reason)
     if coupled := command.coupled("evaluation_simulations"):
         reason = "the command's simulations also apply to evaluation"
         return coupled.choose({"evaluation.num_simulations": None}, reason)
