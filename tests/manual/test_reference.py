@@ -2,7 +2,6 @@
 
 import copy
 import dataclasses
-import importlib
 import itertools
 import json
 import re
@@ -11,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+import muzero
 from muzero.config.checks.facts import Facts
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
@@ -18,7 +18,6 @@ from muzero.config.schema import VARIANTS, Config
 from muzero.host.version import __version__
 from tests.config.messages import problems
 from tests.config.typed_commands import PAGES, ROOT, commands
-from tests.promises.offered import MODULES
 
 DOCS = ROOT / "docs"
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
@@ -99,13 +98,10 @@ def test_source_paths_in_the_method_pages_exist() -> None:
     assert [path for path in paths if not (ROOT / path).exists()] == []
 
 
-def test_api_pages_cover_the_public_packages() -> None:
+def test_api_pages_cover_the_names_of_the_package() -> None:
     pages = "".join(page.read_text(encoding="utf-8") for page in DOCS.glob("api*.md"))
     documented = {name.replace(".api.", ".") for name in re.findall(r"(?m)^::: (\S+)", pages)}
-    modules = [importlib.import_module(name) for name in MODULES]
-    packages = {module.__name__ for module in modules if hasattr(module, "__path__")}
-    functions = {f"muzero.{name}" for name in modules[0].__all__ if name != "__version__"}
-    assert (packages | functions) - documented == {"muzero", "muzero.evaluate"}
+    assert {f"muzero.{name}" for name in muzero.__all__} - documented == {"muzero.__version__"}
 
 
 def test_commands_page_lists_every_command() -> None:

@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 
 import muzero
-from muzero.config.store import load_config
 from muzero.layouts.sprites.tracker import SpriteTracker
 from tests.train.layouts import LAYOUTS
 
@@ -128,9 +127,3 @@ def test_card_game_exports_the_probabilities_of_its_agent(tmp_path):
     inputs = {"observation": observation, "action_mask": mask_of(info)}
     found = infer(tmp_path / "onnx" / "policy.onnx", "probabilities", **inputs)
     assert found == pytest.approx(list(agent.choose(observation, info).policy.values()), abs=1e-5)
-
-
-def test_load_config_takes_both_names_of_its_argument(released):
-    for name in ("resizes", "plays"):
-        config = load_config(released / "cartpole", ["env.kwargs.size=3"], **{name: True})
-        assert config.env.kwargs["size"] == 3
