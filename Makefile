@@ -80,9 +80,9 @@ docs-serve: config-docs  ## serve the manual on localhost, with search and live 
 config-docs: setup  ## regenerate docs/configuration.md from the schema
 	$(BIN)/python scripts/make_config_docs.py
 
-bench: setup  ## run the benchmarks, except the learning comparisons: bench_sample_efficiency.py, bench_score.py, bench_seats.py and bench_suite.py
+bench: setup  ## run the benchmarks, except the learning comparisons of bench_suite.py
 	@shopt -s nullglob; for script in scripts/bench_*.py; do \
-		[[ "$$script" != scripts/bench_s@(ample_efficiency|core|eats|uite).py ]] || continue; echo "== $$script"; $(TEST_ENV) $(BIN)/python "$$script"; done
+		[[ "$$script" != scripts/bench_suite.py ]] || continue; echo "== $$script"; $(TEST_ENV) $(BIN)/python "$$script"; done
 
 clean:  ## remove the virtual environment, caches and build results (runs/ stays)
 	rm -rf $(VENV) build dist site .mypy_cache .pytest_cache .ruff_cache .hypothesis .import_linter_cache

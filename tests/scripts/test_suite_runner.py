@@ -19,7 +19,6 @@ from muzero.config.store import load_config
 from tests.config.typed_commands import commands
 
 SCRIPTS = Path(__file__).parents[2] / "scripts"
-RELEASED = (SCRIPTS.parent / "tests/promises/scripts.txt").read_text().splitlines()
 SMOKE = (
     "debug=smoke learner.num_steps=6 learner.warmup_steps=0 learner.batch_size=16 "
     "replay.min_size=64 selfplay.num_games=4 logger.progress=none logger.tensorboard=false"
@@ -29,54 +28,33 @@ SMOKE = (
 @pytest.fixture
 def suite(monkeypatch):
     monkeypatch.syspath_prepend(SCRIPTS)
-    names = ("former", "runner", "task", "tasks", "trial")
+    names = ("runner", "task", "tasks", "trial")
     modules = {name: importlib.import_module(f"suite.{name}") for name in names}
     return SimpleNamespace(command=importlib.import_module("bench_suite"), **modules)
 
 
-def jobs_of(suite, line):
-    """Returns the jobs of a script's command line, or None if it does not use the runner."""
-    script, *words = shlex.split(line)[1:]
-    name = Path(script).stem
-    if name != "bench_suite":
-        if not hasattr(suite.former, name):
-            return None
-        words = getattr(suite.former, name)(words)
-    return suite.command.jobs_of(suite.command.parse(words))
+def jobs_of(suite, arguments):
+    return suite.command.jobs_of(suite.command.parse(shlex.split(arguments)))
 
 
-def test_released_and_documented_script_commands_are_accepted(suite):
-    for line in (*RELEASED, *commands(program="python")):
-        if not line.startswith("python scripts/"):
-            continue
-        line = line.replace("GAME --minutes M --seeds S", "leduc --minutes 2 --seeds 1")
-        source = (SCRIPTS.parent / line.split()[1]).read_text()
-        if (jobs := jobs_of(suite, line)) is not None:
-            assert jobs, line
-            continue
-        if "from baselines.rival_sb3 import main" in source:
-            source = (SCRIPTS / "baselines/rival_sb3.py").read_text()
-        assert all(f'"{word}"' in source for word in line.split() if word.startswith("--")), line
+def test_documented_commands_are_accepted(suite):
+    lines = commands(program="python scripts/bench_suite.py")
+    assert lines
+    for line in lines:
+        assert jobs_of(suite, line.removeprefix("python scripts/bench_suite.py")), line
 
 
 @pytest.mark.parametrize(
     ("line", "count", "last"),
     [
-        ("suite_games.py Pig --dynamics rules --minutes 2", 2, ("Pig", "rules", "2min", 2, ())),
-        ("bench_seats.py kuhn a=1 --seeds 4", 1, ("kuhn", "seats", "5min", 4, ("a=1",))),
-        (
-            "bench_sample_efficiency.py minatar --tasks Freeway --variants no_reanalyze",
-            2,
-            ("FreewayRecipe", "no_reanalyze", "steps", 2, ()),
-        ),
-        ("bench_score.py --seconds 30 --settings a=1", 2, ("CartPoleRace", "ppo", "0.5min", 1, ())),
-        ("try_parts.py steps=9 seeds=7", 8, ("Rain", "curl", "steps", 7, ("learner.num_steps=9",))),
-        ("try_board_methods.py game=go variants=no_features", 2, ("GoRules", "no_features")),
-        ("bench_suite.py Taxi Pong --steps 90 --seeds 1", 9, ("Pong", "no_model", "90steps")),
+        ("Pig --agents rules --minutes 2", 2, ("Pig", "rules", "2min", 2, ())),
+        ("kuhn --seeds 4 --set a=1", 1, ("kuhn", "seats", "5min", 4, ("a=1",))),
+        ("efficientzero --seeds 7", 8, ("Rain", "curl", "steps", 7, ())),
+        ("Taxi Pong --steps 90 --seeds 1", 9, ("Pong", "no_model", "90steps")),
     ],
 )
 def test_arguments_select_the_jobs(suite, line, count, last):
-    jobs = jobs_of(suite, f"python {line}")
+    jobs = jobs_of(suite, line)
     assert len(jobs) == count and jobs[-1][: len(last)] == last
 
 
