@@ -68,18 +68,14 @@ def test_scan_detects_global_randomness(line: str) -> None:
 
 
 HARMLESS = {
-    # Only finds them and reads their positions, to notice an environment that draws from them.
-    "muzero/envs/generators.py": [
-        "random",
-        "np.random.mtrand._rand",
-        "np.random.RandomState",
-        "np.random.mtrand",
-        "np.random.RandomState",
-    ],
+    # Only reads their positions, to notice an environment that draws from them.
+    "muzero/envs/task/draws.py": ["random", "np.random.RandomState", "np.random.RandomState"],
     # Scripts an environment's generators for a test, and restores them.
     "muzero/envs/gym/scripted_draws.py": [
         "random",
         "np.random.RandomState",
+        "np.random.mtrand._rand",
+        "np.random.mtrand",
         "np.random.MT19937",
         "np.random.Generator.__init__",
         "np.random.seed",

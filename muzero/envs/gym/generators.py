@@ -44,7 +44,7 @@ class SeedMixer:
     """Finds the generators of an environment that has not been reset, to `mix` seeds into them."""
 
     def __init__(self, env: Any) -> None:
-        self.generators = _find_generators(env)
+        self.generators = find_generators(env)
 
     def mix(self, seed: int | None) -> None:
         """Reseeds each generator from its own state and `seed`, if there is one."""
@@ -79,7 +79,7 @@ def _number_from(generator: Any) -> int:
     return zlib.crc32(generator.get_state().numpy().tobytes())  # PyTorch's, on any device
 
 
-def _find_generators(env: Any) -> list[Any]:
+def find_generators(env: Any) -> list[Any]:
     """Searches attributes, containers, and whatever the user's classes and functions refer to."""
     queue, seen, found = deque([env]), {id(env): env}, []
     while queue:

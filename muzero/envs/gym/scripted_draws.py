@@ -9,18 +9,15 @@ import random
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from functools import lru_cache
+from functools import cached_property, lru_cache
+from operator import attrgetter
 from typing import Any, NamedTuple
 
 import numpy as np
 from gymnasium.utils import seeding
 
-from muzero.envs.generators import (
-    GENERATOR_TYPES,
-    NUMPY_GLOBAL,
-    PYTHON_GLOBAL,
-    reachable_generators,
-)
+from muzero.envs.gym.generators import find_generators
+from muzero.envs.gym.internals import generator_paths
 from muzero.envs.gym.wrappers import AnyEnv
 
 NUM_WORDS = 624
@@ -28,6 +25,8 @@ NUM_WORDS = 624
 _STRIDE = 241
 """Words between the numbers of two steps. It has no common divisor with `NUM_WORDS`."""
 _RANDOM_STATE = np.random.RandomState
+_PYTHON_GLOBAL = random.seed.__self__  # type: ignore[attr-defined]
+_NUMPY_GLOBAL = np.random.mtrand._rand
 _PATCH_LOCK = threading.Lock()
 
 Drawn = tuple[tuple[int, int], ...]
@@ -69,11 +68,11 @@ class ScriptedDraws:
         def adopt(generator: Any) -> None:
             self._load(self._index(generator), key, 0, change)
 
-        for generator in self._find():
+        for generator in self._lasting:
             adopt(generator)
         with _PATCH_LOCK, _intercepted_seeding(adopt):
             yield
-        for generator in self._find():  # created in a way that is not intercepted
+        for generator in self._attributes():  # created in a way that is not intercepted
             self._index(generator)
 
     def before_step(self, key: int, time: int, change: Change | None) -> None:
@@ -102,9 +101,14 @@ class ScriptedDraws:
             else:
                 generator.set_state(original)
 
-    def _find(self) -> list[Any]:
-        found = (PYTHON_GLOBAL, NUMPY_GLOBAL, *reachable_generators(self._env))
-        return [x for x in found if isinstance(x, GENERATOR_TYPES)]
+    @cached_property
+    def _lasting(self) -> list[Any]:
+        """The generators that exist before the first script. The search for them is slow."""
+        return [_PYTHON_GLOBAL, _NUMPY_GLOBAL, *filter(_can_script, find_generators(self._env))]
+
+    def _attributes(self) -> list[Any]:
+        found = (attrgetter(path)(self._env) for path in generator_paths(self._env))
+        return list(filter(_can_script, found))
 
     def _index(self, generator: Any) -> int:
         if not any(generator is each for each in self._generators):
@@ -139,6 +143,11 @@ class ScriptedDraws:
 def _words(key: int, index: int) -> list[int]:
     words: list[int] = np.random.SeedSequence([key, index]).generate_state(NUM_WORDS).tolist()
     return words
+
+
+def _can_script(generator: Any) -> bool:
+    is_usual = isinstance(generator, random.Random | _RANDOM_STATE | np.random.Generator)
+    return is_usual and not isinstance(generator, random.SystemRandom)
 
 
 def _state_of(generator: Any) -> Any:
@@ -184,8 +193,8 @@ def _intercepted_seeding(adopt: Callable[[Any], None]) -> Iterator[None]:
     replacements = [
         (np.random, "RandomState", _LikeRandomState("RandomState", (_RANDOM_STATE,), members)),
         (np.random, "default_rng", intercepted(np.random.default_rng, lambda result, _: result)),
-        (np.random, "seed", intercepted(np.random.seed, lambda *_: NUMPY_GLOBAL)),
-        (random, "seed", intercepted(random.seed, lambda *_: PYTHON_GLOBAL)),
+        (np.random, "seed", intercepted(np.random.seed, lambda *_: _NUMPY_GLOBAL)),
+        (random, "seed", intercepted(random.seed, lambda *_: _PYTHON_GLOBAL)),
         (random.Random, "seed", intercepted(random.Random.seed, receiver)),
         (seeding, "np_random", intercepted(seeding.np_random, lambda result, _: result[0])),
     ]
