@@ -306,7 +306,7 @@ class EvaluationConfig:
     """
     stop_early: bool = False
     """Stop a search as soon as the remaining simulations cannot change its move. This gives the
-    same play with fewer simulations.
+    same play with fewer simulations, unless the others would have proved a win or a loss.
     """
     exhaustive: bool = False
     """For small games, also compute `optimal_move_rate` and `losing_lines` over all positions."""
