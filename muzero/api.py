@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any
 
 # Import the submodule before `muzero.train` becomes the function below. Python binds a submodule to
 # its package on the first import, which would otherwise replace the function later.
-import muzero.train as _command
+import muzero.train  # noqa: F401
 from muzero.runs import Run
 from muzero.runtime.callbacks import Callback
 
@@ -88,7 +88,3 @@ def train(
     from muzero.train.from_python import train
 
     return train(settings, env=env, network=network, callbacks=callbacks)
-
-
-# `import muzero.train` also yields the function, so it must offer the submodule's public names.
-vars(train).update(main=_command.main, train=_command.train)

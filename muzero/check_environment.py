@@ -1,8 +1,6 @@
-"""Entry point of `muzero-check-env`."""
+"""`python -m muzero.check_environment`."""
 
 from muzero.cli.check_env import main
-
-__all__ = ["main"]
 
 if __name__ == "__main__":
     main()

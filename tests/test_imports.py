@@ -74,8 +74,8 @@ def test_every_package_is_in_a_layer() -> None:
         ("muzero.cli.hydra_main", ["torch", "numba", "ray", "gymnasium", "pyspiel", "numpy"]),
         ("muzero.metrics.progress", ["torch", "numba", "ray"]),
         (
-            "muzero.train muzero.evaluate muzero.inspect_run muzero.play.__main__ "
-            "muzero.check_environment",
+            "muzero.cli.train_entry muzero.cli.evaluate.command muzero.cli.inspect "
+            "muzero.cli.export muzero.cli.play muzero.cli.solve muzero.cli.check_env",
             ["torch", "numba", "ray", "gymnasium", "pyspiel"],
         ),
         ("muzero.runtime.collection", ["ray", "pyspiel", "gymnasium", "matplotlib", "tensorboard"]),

@@ -75,3 +75,7 @@ def export(arguments: ExportArguments, overrides: list[str]) -> None:
         (weights,) = folder.glob("checkpoints/*/acting.safetensors")
         final["weights_sha256"] = digest_of(weights).sha256
     print(json.dumps(final))
+
+
+if __name__ == "__main__":
+    main()

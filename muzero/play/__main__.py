@@ -1,8 +1,6 @@
-"""Entry point of `muzero-play`."""
+"""`python -m muzero.play`."""
 
-from muzero.cli.play import PlayArguments, main, play
-
-__all__ = ["PlayArguments", "main", "play"]
+from muzero.cli.play import main
 
 if __name__ == "__main__":
     main()

@@ -1,6 +1,6 @@
 """`python -m muzero.train`."""
 
-from muzero.train import main
+from muzero.cli.train_entry import main
 
 if __name__ == "__main__":
     main()

@@ -67,7 +67,7 @@ def solved(trial: Trial, run: Run) -> Result:
 
 def atari(trial: Trial, run: Run, *, also_without_search: bool = True) -> Result:
     """Returns the scores of `muzero-evaluate atari`."""
-    from muzero.evaluate.atari import AtariArguments, evaluate_atari
+    from muzero.cli.evaluate.atari import AtariArguments, evaluate_atari
 
     def play(simulations: int | None) -> Result:
         to = run.folder / "atari"
@@ -205,7 +205,7 @@ def against_all_checkpoints(runs: RunDirs, games: int) -> Iterator[str]:
 
 
 def _evaluate(run_dir: Path, games: int, opponent: Path | None = None) -> Result:
-    from muzero.evaluate import EvaluateArguments, evaluate
+    from muzero.cli.evaluate.command import EvaluateArguments, evaluate
 
     name = None if opponent is None else str(opponent.absolute())
     with contextlib.redirect_stdout(io.StringIO()) as output:

@@ -9,8 +9,8 @@ from omegaconf import MISSING
 
 from muzero.cli.arguments import help_text, parse_arguments
 from muzero.cli.command import run_command
+from muzero.cli.evaluate.command import EvaluateArguments
 from muzero.config.store import parse_override
-from muzero.evaluate import EvaluateArguments
 from muzero.host.literal import command_line, quote_folder
 
 

@@ -7,10 +7,10 @@ from contextlib import redirect_stdout
 import pytest
 import yaml
 
+from muzero.cli.train_entry import main
 from muzero.config.checks.single import settings
 from muzero.config.compose import compose_unchecked
 from muzero.config.store import load_config, plain_settings, save_config
-from muzero.train import main
 from muzero.train.resolve.command import as_overrides
 from muzero.train.resolve.order import complete
 from tests.train.test_algorithm import adapted

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from muzero.cli.evaluate import atari
+from muzero.cli.evaluate.atari import AtariArguments, evaluate_atari
 from muzero.config.compose import compose
 from muzero.config.store import save_config
-from muzero.evaluate.atari import AtariArguments, evaluate_atari
 from muzero.runtime.assembly.components import Builder
 
 

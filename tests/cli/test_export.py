@@ -7,9 +7,9 @@ import pytest
 import torch
 
 from muzero.checkpoint import CheckpointManager
+from muzero.cli.export import ExportArguments, export
 from muzero.config.compose import compose
 from muzero.config.store import save_config
-from muzero.export import ExportArguments, export
 from tests.checkpoint.saved import rewrite_manifest
 
 

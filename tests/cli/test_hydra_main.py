@@ -312,7 +312,8 @@ def test_ctrl_c_before_training_ends_with_one_line(tmp_path: Path, seconds: floa
     # A job in the background ignores Ctrl-C.
     restore_handler = "import signal; signal.signal(signal.SIGINT, signal.default_int_handler)"
     command = (
-        f"{restore_handler}; from muzero.train import main; print('begins', flush=True); main()"
+        f"{restore_handler}; from muzero.cli.train_entry import main; "
+        "print('begins', flush=True); main()"
     )
     process = subprocess.Popen(
         [sys.executable, "-c", command, "logger.tensorboard=false", "learner.num_steps=9000"],

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from muzero.checkpoint import CheckpointManager
+from muzero.cli.inspect import InspectArguments, inspect
 from muzero.config.compose import compose
 from muzero.config.store import save_config
-from muzero.inspect_run import InspectArguments, inspect
 from muzero.runtime.assembly.components import Builder
 
 

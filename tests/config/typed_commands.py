@@ -15,13 +15,13 @@ from muzero.config.store import load_config, parse_override, save_config
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").glob("*.md"))]
 _SCHEMAS = {
-    "muzero-evaluate": ("muzero.evaluate", "EvaluateArguments"),
-    "muzero-evaluate ladder": ("muzero.evaluate.ladder", "LadderArguments"),
-    "muzero-evaluate atari": ("muzero.evaluate.atari", "AtariArguments"),
-    "muzero-inspect": ("muzero.inspect_run", "InspectArguments"),
-    "muzero-export": ("muzero.export", "ExportArguments"),
+    "muzero-evaluate": ("muzero.cli.evaluate.command", "EvaluateArguments"),
+    "muzero-evaluate ladder": ("muzero.cli.evaluate.ladder", "LadderArguments"),
+    "muzero-evaluate atari": ("muzero.cli.evaluate.atari", "AtariArguments"),
+    "muzero-inspect": ("muzero.cli.inspect", "InspectArguments"),
+    "muzero-export": ("muzero.cli.export", "ExportArguments"),
     "muzero-solve": ("muzero.cli.solve", "SolveArguments"),
-    "muzero-play": ("muzero.play.__main__", "PlayArguments"),
+    "muzero-play": ("muzero.cli.play", "PlayArguments"),
 }
 _BLOCK = re.compile(r"(<!-- not run: .+? -->\n+)?```(\w*)\n((?s:.*?))```")
 

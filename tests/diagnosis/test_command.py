@@ -5,10 +5,10 @@ import math
 import pytest
 
 from muzero.checkpoint import CheckpointManager
+from muzero.cli.inspect import InspectArguments, inspect
 from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.diagnosis import diagnose
-from muzero.inspect_run import InspectArguments, inspect
 from muzero.report.diagnosis import DIAGNOSIS_FILE, Diagnosis, diagnosis_html
 from muzero.runtime.assembly.components import Builder
 

@@ -7,12 +7,12 @@ import pyspiel
 import pytest
 
 from muzero.cli.arguments import parse_arguments
+from muzero.cli.inspect import InspectArguments, inspect
 from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.evaluation.arena import GameRecord, Setup, draw_setups, play_games, write_records
 from muzero.evaluation.players import RandomPlayer
 from muzero.evaluation.sgf import to_sgf
-from muzero.inspect_run import InspectArguments, inspect
 
 _COLUMNS = "abcdefghjklmnopqrst"  # Go coordinates skip the letter i
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from muzero.cli.evaluate.command import EvaluateArguments, evaluate
 from muzero.config.environments import AtariConfig, OpenSpielConfig
 from muzero.envs.registry import make_spec
-from muzero.evaluate import EvaluateArguments, evaluate
 from muzero.evaluation import strip
 from muzero.evaluation.video import check_video, write_video
 from tests.envs.scripted_envs import config, register

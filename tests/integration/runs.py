@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from muzero.cli.arguments import parse_arguments
+from muzero.cli.evaluate.command import EvaluateArguments, evaluate
 from muzero.config.store import save_config
-from muzero.evaluate import EvaluateArguments, evaluate
 from tests.runtime.runs import make_run
 
 

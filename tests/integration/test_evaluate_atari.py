@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from muzero import evaluate as command
 from muzero.checkpoint import CheckpointManager
+from muzero.cli.evaluate import command
 from muzero.evaluation.atari_scores import human_normalised
 from tests.integration.runs import train
 

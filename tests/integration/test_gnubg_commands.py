@@ -3,7 +3,7 @@
 import pytest
 
 from tests.evaluation.test_gnubg import needs_gnubg
-from tests.integration.test_gtp_commands import command
+from tests.integration.test_gtp_commands import EVALUATE, command
 
 pytestmark = [pytest.mark.slow, needs_gnubg]
 
@@ -20,7 +20,7 @@ def test_training_evaluate_and_ladder_play_against_gnubg(tmp_path) -> None:
     )
     assert trained["evaluation/gnubg/loss_rate"] == 1.0
     run = f"run={trained['run_dir']}"
-    assert command("muzero.evaluate", run, "opponent=gnubg:1")["losses"] == 2
+    assert command(EVALUATE, run, "opponent=gnubg:1")["losses"] == 2
     players = "players=[random,gnubg]"
-    ladder = command("muzero.evaluate", "ladder", run, players, "games=2", "checkpoints=1")
+    ladder = command(EVALUATE, "ladder", run, players, "games=2", "checkpoints=1")
     assert max(ladder["players"], key=lambda player: player["elo"])["player"] == "gnubg"

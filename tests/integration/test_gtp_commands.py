@@ -13,6 +13,7 @@ from tests.evaluation.gtp.engines import GNUGO, needs
 pytestmark = [pytest.mark.slow, needs(GNUGO)]
 
 OPPONENT = f"{GNUGO} --level 1"
+EVALUATE = "muzero.cli.evaluate.command"
 
 
 def command(module, *arguments):
@@ -46,13 +47,13 @@ def test_untrained_agent_loses_to_gnugo_with_both_colours(tmp_path, seed):
     settings = ("experiment=go_9x9", "debug=smoke", "evaluation.games=0", f"seed={seed}")
     whole_games = "evaluation.max_episode_steps=null"
     run = command("muzero.train", *settings, whole_games, f"run_dir={tmp_path / 'run'}")["run_dir"]
-    assert command("muzero.evaluate", f"run={run}", f"opponent={GNUGO}", "games=2")["losses"] == 2
+    assert command(EVALUATE, f"run={run}", f"opponent={GNUGO}", "games=2")["losses"] == 2
 
 
 def test_ladder_ranks_gnugo_first(trained):
     run = f"run={trained['run_dir']}"
     players = f"players=[random,{OPPONENT}]"
-    ladder = command("muzero.evaluate", "ladder", run, players, "games=2", "checkpoints=1")
+    ladder = command(EVALUATE, "ladder", run, players, "games=2", "checkpoints=1")
     assert max(ladder["players"], key=lambda player: player["elo"])["player"] == OPPONENT
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from muzero import evaluate as command
+from muzero.cli.evaluate import command
 from muzero.cli.evaluate.ladder import spread
 from muzero.evaluation.arena import read_records
 from tests.integration.runs import train

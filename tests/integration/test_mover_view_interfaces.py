@@ -9,11 +9,11 @@ import pytest
 import muzero
 from muzero.checkpoint import CheckpointManager
 from muzero.cli.export import ExportArguments, export
+from muzero.cli.inspect import InspectArguments, inspect
 from muzero.config.store import save_config
 from muzero.deploy.description import describe
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.envs.single import make_single
-from muzero.inspect_run import InspectArguments, inspect
 from muzero.play.analyst import Analyst
 from muzero.play.insight import compare_lines
 from muzero.play.position import MadeMove

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 import muzero
-from muzero.evaluate import EvaluateArguments, evaluate
-from muzero.inspect_run import InspectArguments, inspect
+from muzero.cli.evaluate.command import EvaluateArguments, evaluate
+from muzero.cli.inspect import InspectArguments, inspect
 from tests.envs.scripted_envs import register
 
 register()

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from muzero.cli.evaluate.command import conditions
+from muzero.cli.train import train
 from muzero.config.compose import compose
 from muzero.evaluation.arena import read_records
-from muzero.train import train
 from tests.integration import runs
 from tests.runtime.runs import SMOKE
 

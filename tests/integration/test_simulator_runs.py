@@ -34,7 +34,7 @@ def run(directory, command, *arguments):
 def test_run_trains_and_its_export_plays(tmp_path, settings):
     result = run(tmp_path, "train", *settings, "debug=smoke", "run_dir=run")
     assert result["learner_step"] == 20
-    exported = run(tmp_path, "export", "run=run", "to=agent")
+    exported = run(tmp_path, "cli.export", "run=run", "to=agent")
     agent = muzero.load_agent(tmp_path / exported["folder"])
     choice = agent.choose(*agent.make_env().reset(seed=0))
     assert sum(choice.visits.values()) == 4

@@ -74,7 +74,7 @@ def test_interrupted_evaluation_prints_one_line(tmp_path: Path, arguments: tuple
     if "positions=builtin" in arguments:
         pytest.importorskip("bitbully", reason="needs the extra `solver`")
     _, errors = interrupt(
-        "evaluate",
+        "cli.evaluate.command",
         "run=builtin:connect_four",
         *arguments,
         folder=tmp_path,

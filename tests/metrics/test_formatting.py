@@ -2,7 +2,7 @@
 
 import pytest
 
-from muzero.evaluate import describe
+from muzero.cli.evaluate.command import describe
 from muzero.metrics.formatting import format_score
 
 

@@ -56,12 +56,3 @@ def test_run_resumes_with_its_loss_terms(runs: Path, name: str) -> None:
     terms = {key for row in before for key in row if "loss" in key}
     assert terms == {key for key in added if "loss" in key}
     assert all(math.isfinite(added[key]) for key in terms)
-
-
-def test_scripts_can_import_from_modules_that_have_moved() -> None:
-    from muzero.envs.check_copies import check_copies
-    from muzero.envs.gym_row import make_row
-    from muzero.runtime.build.components import Builder
-    from muzero.train.preparation import complete
-
-    assert all(map(callable, (check_copies, make_row, Builder, complete)))

@@ -8,9 +8,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from muzero.cli.inspect import InspectArguments, inspect
 from muzero.config.compose import compose
 from muzero.config.store import save_config
-from muzero.inspect_run import InspectArguments, inspect
 from muzero.metrics.table import make_table
 from muzero.report.agent_card import make_card
 from muzero.report.comparison import merged

@@ -9,9 +9,9 @@ import pytest
 from gymnasium import spaces
 
 import muzero
+from muzero.cli.evaluate.command import EvaluateArguments, evaluate
+from muzero.cli.play import PlayArguments, play
 from muzero.config.store import history, load_config
-from muzero.evaluate import EvaluateArguments, evaluate
-from muzero.play.__main__ import PlayArguments, play
 from muzero.runtime.players import open_checkpoint
 
 SMOKE = (

@@ -7,8 +7,8 @@ import numpy as np
 import pyspiel
 import pytest
 
-from muzero import evaluate as evaluate_command
-from muzero import inspect_run as inspect_command
+from muzero.cli import inspect as inspect_command
+from muzero.cli.evaluate import command as evaluate_command
 from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.evaluation.exact import solve

@@ -8,9 +8,9 @@ import pytest
 from gymnasium import spaces
 
 import muzero
+from muzero.cli.export import ExportArguments, export
 from muzero.config.downloaded import MARKER, is_downloaded
 from muzero.config.store import load_config
-from muzero.export import ExportArguments, export
 
 SMOKE = ("debug=smoke", "runtime.overlap=false", "logger.progress=none", "logger.tensorboard=false")
 

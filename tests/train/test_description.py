@@ -5,7 +5,7 @@ import logging
 import pytest
 
 import muzero
-from muzero.check_environment import main as check_command
+from muzero.cli.check_env import main as check_command
 from muzero.config.algorithms import algorithm_of
 from muzero.config.store import load_config
 from muzero.envs.interface import TASK, saved_interface

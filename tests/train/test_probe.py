@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from gymnasium import spaces
 
-from muzero.check_environment import main as check_command
+from muzero.cli.check_env import main as check_command
 from muzero.config.compose import compose
 from muzero.train.resolve.order import complete
 from tests.train.commands import adapted

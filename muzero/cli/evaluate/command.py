@@ -320,3 +320,7 @@ def record_episode(
     print(f"wrote {path}: {len(video.values)} steps, score {video.score:g}")
     final = {"video": str(path), "steps": len(video.values), "score": video.score}
     print(json.dumps(final | {"learner_step": version, "seed": seed}))
+
+
+if __name__ == "__main__":
+    main()

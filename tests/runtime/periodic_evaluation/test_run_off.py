@@ -6,7 +6,7 @@ import logging
 import pytest
 
 import muzero
-from muzero.evaluate import EvaluateArguments, evaluate
+from muzero.cli.evaluate.command import EvaluateArguments, evaluate
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
 
 SETTINGS = (
