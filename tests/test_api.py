@@ -14,7 +14,7 @@ import muzero
 from muzero.config.store import load_config
 from muzero.runtime.assembly.components import Builder
 from muzero.train import from_python
-from muzero.train.preparation import _newest
+from muzero.train.preparation import _check_resume, checkpoint_to_resume
 from tests.clock import SameSecond
 from tests.envs.scripted_envs import Scripted
 
@@ -213,6 +213,7 @@ def test_resume_after_the_time_limit_suggests_more_minutes(
     caplog.set_level("INFO", "muzero")
     for minutes, says_so in ((9, False), (0.01, True)):
         caplog.clear()
-        _newest(Builder.of(load_config(run, [f"runtime.minutes={minutes}"])), run)
+        builder = Builder.of(load_config(run, [f"runtime.minutes={minutes}"]))
+        _check_resume(checkpoint_to_resume(run), builder, run)
         assert f"for {minutes} minutes in total" in caplog.text
         assert ("runtime.minutes=0.02 trains it for as long again" in caplog.text) == says_so
