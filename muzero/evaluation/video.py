@@ -1,24 +1,19 @@
-"""Video of an episode with the search value plotted next to it (needs the `plots` extra)."""
+"""Video of an episode with the search value plotted next to it."""
 
-import importlib.util
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import numpy as np
+from PIL import Image, ImageDraw
 
 from muzero.config.environments import EnvConfig, OpenSpielConfig
 from muzero.envs.registry import make_spec
 from muzero.envs.rendering import Scene, make_stage
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.agent import Agent
-from muzero.host.extras import install_extra
 from muzero.metrics.formatting import format_score
-
-if TYPE_CHECKING:
-    from PIL.Image import Image
 
 FORMATS = (".gif", ".webp")
 _HEIGHT, _PANEL = 240, 200  # frame height and side panel width, in pixels
@@ -37,11 +32,9 @@ class EpisodeLog:
 
 
 def check_video(path: Path, config: EnvConfig) -> None:
-    """Raise ValueError if the format is unsupported, Pillow is missing, or it is a board game."""
+    """Raise ValueError if the format is unsupported, or it is a board game."""
     if path.suffix not in FORMATS:
         raise ValueError(f"video={path} must end in {' or '.join(FORMATS)}")
-    if importlib.util.find_spec("PIL") is None:
-        raise ValueError(f"video={path} needs pillow: {install_extra('plots')}")
     if isinstance(config, OpenSpielConfig):
         raise ValueError(
             f"video={path}: {config.name} is a board game; replay its games with muzero-inspect "
@@ -57,7 +50,7 @@ def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> Ep
     spec, log = make_spec(config), EpisodeLog()
     stage = make_stage(config, spec)
 
-    def frames() -> "Iterator[Image]":
+    def frames() -> Iterator[Image.Image]:
         stack = FrameStack(spec, 1)
         scene = stage.reset(seed)
         judge = agent.judge
@@ -85,9 +78,7 @@ def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> Ep
     return log
 
 
-def _draw(scene: Scene, log: EpisodeLog) -> "Image":
-    from PIL import Image, ImageDraw
-
+def _draw(scene: Scene, log: EpisodeLog) -> Image.Image:
     if isinstance(scene.picture, str):
         game = Image.new("RGB", (2 * _HEIGHT, _HEIGHT), _PAPER)
         ImageDraw.Draw(game).multiline_text((12, 10), scene.picture, fill=_INK)

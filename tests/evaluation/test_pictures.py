@@ -6,6 +6,7 @@ import numpy as np
 import pyspiel
 import pytest
 import torch
+from PIL import Image
 
 from muzero.config.compose import compose
 from muzero.envs.open_spiel.games.display import BoardReader
@@ -36,8 +37,7 @@ SMALL = (
 
 
 def decode(png: bytes) -> np.ndarray:
-    """Decode a PNG from our encoder with Pillow."""
-    picture = pytest.importorskip("PIL.Image").open(io.BytesIO(png))
+    picture = Image.open(io.BytesIO(png))
     assert (picture.format, picture.mode) == ("PNG", "RGB")
     return np.asarray(picture)
 

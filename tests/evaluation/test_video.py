@@ -5,6 +5,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from PIL import Image
 
 from muzero.cli.evaluate.command import EvaluateArguments, evaluate
 from muzero.config.environments import AtariConfig, OpenSpielConfig
@@ -13,7 +14,6 @@ from muzero.evaluation import strip
 from muzero.evaluation.video import check_video, write_video
 from tests.envs.scripted_envs import config, register
 
-Image = pytest.importorskip("PIL.Image")
 register()
 
 

@@ -85,7 +85,6 @@ def test_a_due_checkpoint_is_saved_before_an_evaluation_that_may_take_long(tmp_p
 
 
 def test_video_of_an_endless_episode_is_truncated(tmp_path, monkeypatch, capsys):
-    pytest.importorskip("PIL")
     monkeypatch.setattr(evaluator, "STEP_LIMIT", 7)
     settings = ("env=gym", "env.id=Unending-v0", "debug=smoke", "evaluation.max_episode_steps=null")
     builder = Builder.of(compose(settings, run_dir=str(tmp_path)))

@@ -39,7 +39,7 @@ class EvaluateArguments:
     """
     video: str | None = None
     """File ending in .gif or .webp. Plays one episode and saves it as an animation that shows the
-    search's value and action (Atari and Gymnasium; extra `plots`).
+    search's value and action (Atari and Gymnasium).
     """
     processes: int | None = None
     """`positions` of connect four: number of search processes; null uses one per core."""
