@@ -22,9 +22,11 @@ _START = re.compile(rb"\(\s*;")
 _ROOT = re.compile(rb"\(\s*;(?=[^;()]{0,200}?(?<![A-Z])(?:GM|FF|SZ)\s*\[)")
 _MOVE = re.compile(rb";\s*[BW]\s*\[")
 _CHARSET = re.compile(rb"(?<![A-Z])CA\s*\[([\w -]+)\]")
-# In these character sets, the second byte of a character can equal `\` or `]`.
-_JAPANESE = re.compile(rb"[\x81-\x9f\xe0-\xfc][\x40-\xfc]")
-_CHINESE = re.compile(rb"[\x81-\xfe][\x40-\xfe]")
+# In these character sets, the second byte of a character can equal `\` or `]`. A `]` before a
+# property always ends its value, so that a broken character cannot hide a move or the result.
+_NOT_THE_END = rb"(?!\][\s;()]*[A-Z]+\[)"
+_JAPANESE = re.compile(rb"[\x81-\x9f\xe0-\xfc]" + _NOT_THE_END + rb"[\x40-\xfc]")
+_CHINESE = re.compile(rb"[\x81-\xfe]" + _NOT_THE_END + rb"[\x40-\xfe]")
 _DOUBLE_BYTES = {
     **dict.fromkeys(("shift_jis", "cp932", "shift_jis_2004", "shift_jisx0213"), _JAPANESE),
     **dict.fromkeys(("gb2312", "gbk", "gb18030", "big5", "cp950", "big5hkscs"), _CHINESE),
@@ -144,14 +146,4 @@ def _without_double_bytes(window: bytes) -> bytes:
         pattern = _DOUBLE_BYTES.get(codecs.lookup(declared[1].decode()).name)
     except LookupError:  # only comments and names depend on it
         return window
-    if pattern is None or _is_utf8(window):  # converted files often keep their old declaration
-        return window
-    return pattern.sub(b"??", window)
-
-
-def _is_utf8(window: bytes) -> bool:
-    try:
-        codecs.getincrementaldecoder("utf-8")().decode(window)
-    except UnicodeDecodeError:
-        return False
-    return True
+    return window if pattern is None else pattern.sub(b"??", window)

@@ -178,7 +178,7 @@ def test_episodes_equal_those_of_the_environment(env: str) -> None:
     separator=st.sampled_from([" ", ",", ", ", "\t", ";"]),
     notation=st.sampled_from(["ids", "names"]),
     newline=st.sampled_from(["\n", "\r\n", "\r"]),
-    encoding=st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "cp1252"]),
+    encoding=st.sampled_from(["utf-8", "utf-8-sig", "cp1252"]),
 )
 def test_random_games_round_trip(name, seed, length, separator, notation, newline, encoding):
     game = board_game(name)
@@ -206,11 +206,10 @@ def test_valid_lines_follow_an_invalid_one() -> None:
     assert kinds == [Episode, InvalidRecord, Episode]
 
 
-def test_line_ends_may_straddle_chunks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(text, "CHUNK_BYTES", 4)
+def test_lines_are_numbered_and_limited_in_length(tmp_path: Path) -> None:
     (path := tmp_path / "games.txt.gz").write_bytes(gzip.compress(b"123\r\n45\r\n\r\n6"))
     assert list(text.read_lines(path, 9)) == [(1, "123"), (2, "45"), (3, ""), (4, "6")]
-    with pytest.raises(ValueError, match="line 1 is longer than 2 bytes"):
+    with pytest.raises(ValueError, match="line 1 is longer than 2 characters"):
         path.write_bytes(gzip.compress(b"12345678"))
         list(text.read_lines(path, 2))
 
@@ -226,5 +225,5 @@ def test_large_file_is_streamed(tmp_path: Path) -> None:
 
 
 def test_binary_file_is_rejected() -> None:
-    with pytest.raises(ValueError, match="not a text file"):
+    with pytest.raises(ValueError, match="is binary or UTF-16"):
         parse("othello", b"\x14\x00\x01")

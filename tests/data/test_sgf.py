@@ -201,7 +201,7 @@ def test_reads_othello_and_hex(name: str, record: str, expected: list[int], valu
         ("Big5", "big5", "也功"),
         ("Shift_JIS", "utf-8", "ゾ表あ"),
         ("UTF-8", "utf-8-sig", "李"),
-        ("UTF-16", "utf-16", "李"),
+        ("GB2312", "utf-8", "李"),  # the last byte and `]` look like one character
         ("no such set", "latin-1", "Müller"),
     ],
 )
