@@ -34,7 +34,7 @@ CORE_TESTS = (
     "tests/config/test_sources.py",
     "tests/cli/test_hydra_main.py::test_a_run_and_its_resumption",
     "tests/cli/test_hydra_main.py::test_sweep_continues_after_failed_runs_and_lists_them_at_the_end",
-    "tests/cli/test_hydra_main.py::test_recipe_needs_no_package_header_and_may_end_in_yml",
+    "tests/cli/test_hydra_main.py::test_recipe_needs_no_package_header",
     "tests/promises/test_released_runs.py::test_an_agent_plays_as_it_did",
     "tests/promises/test_released_runs.py::test_a_run_goes_on[cartpole-22]",
     "tests/runtime/replicas/test_replicas.py::test_allreduce_has_the_loss_curve_of_one_learner",

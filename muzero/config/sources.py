@@ -1,8 +1,7 @@
-"""Reads YAML files, including Hydra's, in the encodings and layouts that editors produce."""
+"""Reads YAML files, and gives Hydra the recipes with their package and dependent settings."""
 
 import io
 import pickle
-import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from copy import copy
@@ -28,8 +27,6 @@ from muzero.config.schema import Config
 from muzero.host.text_files import read_text
 
 _Settings = TypeVar("_Settings", bound=DictConfig | ListConfig)
-_HEAD = re.compile(r"(?:\s*(?:#.*|---[ \t]*|%YAML.*)?\n)*")
-_PACKAGE = re.compile(r"^\s*#\s*@package\s+(\S+)\s*$", re.MULTILINE)
 _SECTIONS = {field.name for field in fields(Config) if is_dataclass(field.default_factory)}
 _HYDRA_PACKAGES = ("_global_", "_group_", "_here_", "hydra")
 
@@ -50,7 +47,6 @@ def read_yaml(path: Path) -> DictConfig:
 
 
 def _parse(text: str, path: Path) -> DictConfig:
-    text = text.replace("\N{NO-BREAK SPACE}", " ")  # pasted from a web page
     try:
         settings = cloned(_loaded(text))
     except yaml.YAMLError as error:
@@ -72,27 +68,6 @@ def _loaded(text: str) -> DictConfig | ListConfig:
     return OmegaConf.load(io.StringIO(text))
 
 
-class _Files(FileConfigSource):
-    """Hydra's file source, extended to accept a byte order mark and `@package` after line 1."""
-
-    def load_config(self, config_path: str) -> ConfigResult:
-        """Loads a file's config and the package named in its leading comments."""
-        path = Path(self.path, self._normalize_file_name(config_path)).resolve()
-        try:
-            text = read_text(path)
-            settings = _parse(text, path)
-        except ValueError as error:
-            raise ConfigCompositionException(str(error)) from error
-        head = _HEAD.match(text + "\n")
-        package = _PACKAGE.search(head[0]) if head else None
-        return ConfigResult(
-            config=settings,
-            path=f"{self.scheme()}://{self.path}",
-            provider=self.provider,
-            header={"package": package[1] if package else None},
-        )
-
-
 class StructuredConfigSource(structured_config_source.StructuredConfigSource):
     """Hydra's source of registered schemas, whose copies share the store.
 
@@ -104,62 +79,72 @@ class StructuredConfigSource(structured_config_source.StructuredConfigSource):
         return copy(self)
 
 
-class _Recipes(_Files):
-    """The trainer's config files, which may end in `.yml` and omit `# @package _global_`."""
+class _Recipes(FileConfigSource):
+    """The trainer's config files, which may omit `# @package _global_`."""
 
     pending = PendingFiles()
     """Shared by all directories, since a file may depend on one in another directory."""
 
-    def _normalize_file_name(self, filename: str) -> str:  # type: ignore[override]
-        usual = _Files._normalize_file_name(filename)
-        other = filename if filename.endswith(".yml") else f"{filename}.yml"
-        if Path(self.path, other).is_file() and not Path(self.path, usual).is_file():
-            return other
-        return usual
+    def is_config(self, config_path: str) -> bool:
+        """Whether the file exists. Hydra would list one that ends in `.yml`, but not find it."""
+        exists = super().is_config(config_path)
+        misnamed = Path(self.path, config_path.removesuffix(".yml") + ".yml")
+        if not exists and misnamed.is_file():
+            raise ConfigCompositionException(f"{misnamed}: rename it to {misnamed.stem}.yaml")
+        return exists
 
     def load_config(self, config_path: str) -> ConfigResult:
         """Loads a file, and completes the files that depend on it."""
-        result = self._load_with_package(config_path)
-        assert isinstance(result.config, DictConfig)
-        try:
-            self.pending.read(config_path, result.config)
-        except ValueError as error:
-            path = Path(self.path, self._normalize_file_name(config_path))
-            raise ConfigCompositionException(f"{path}: {error}") from error
-        return result
-
-    def _load_with_package(self, config_path: str) -> ConfigResult:
-        """Loads a file; one that holds whole sections applies to the root of the config."""
-        result = super().load_config(config_path)
-        group, is_in_group, _ = config_path.partition("/")
-        if not is_in_group or group == "hydra":
-            return result
         path = Path(self.path, self._normalize_file_name(config_path))
-        package, settings = result.header["package"], result.config
-        assert isinstance(settings, DictConfig)
-        if package is None and (group not in _SECTIONS or group in settings):
-            if not settings:
-                raise ConfigCompositionException(
-                    f"{path} is empty; write settings into it, such as `learner: "
-                    f"{{num_steps: 1000}}`"
-                )
-            package = result.header["package"] = "_global_"
-        elif package and package.partition(".")[0] not in (*_SECTIONS, *_HYDRA_PACKAGES):
-            raise ConfigCompositionException(
-                f"{path}: `# @package {package}` names no section; a recipe begins with `# "
-                "@package _global_`"
+        try:
+            text = read_text(path)
+            settings = _parse(text, path)
+        except ValueError as error:
+            raise ConfigCompositionException(str(error)) from error
+        try:
+            package = _package(config_path, self._get_header_dict(text)["package"], settings)
+            if package == "_global_":
+                _drop_empty_sections(settings)
+            self.pending.read(config_path, settings)
+        except ValueError as error:
+            raise ConfigCompositionException(f"{path}: {error}") from error
+        return ConfigResult(
+            config=settings,
+            path=f"{self.scheme()}://{self.path}",
+            provider=self.provider,
+            header={"package": package},
+        )
+
+
+def _package(config_path: str, declared: str | None, settings: DictConfig) -> str | None:
+    """Returns a file's package. One that holds whole sections applies to the root of the config."""
+    group, is_in_group, _ = config_path.partition("/")
+    if not is_in_group or group == "hydra":
+        return declared
+    if declared is None and (group not in _SECTIONS or group in settings):
+        if not settings:
+            raise ValueError(
+                "the file is empty; write settings into it, such as `learner: {num_steps: 1000}`"
             )
-        if package == "_global_":  # a section whose settings are all commented out is null
-            for name, value in list(settings.items_ex(resolve=False)):
-                if name in _SECTIONS and value is None:
-                    del settings[name]
-        return result
+        return "_global_"
+    if declared and declared.partition(".")[0] not in (*_SECTIONS, *_HYDRA_PACKAGES):
+        raise ValueError(
+            f"`# @package {declared}` names no section; a recipe begins with `# @package _global_`"
+        )
+    return declared
+
+
+def _drop_empty_sections(settings: DictConfig) -> None:
+    """Removes the sections whose settings are all commented out, which YAML reads as null."""
+    for name, value in list(settings.items_ex(resolve=False)):
+        if name in _SECTIONS and value is None:
+            del settings[name]
 
 
 @contextmanager
 def recipe_sources() -> Iterator[None]:
     """Makes Hydra read files as recipes, without affecting other Hydra programs."""
-    types, scheme = SourcesRegistry.instance().types, _Files.scheme()
+    types, scheme = SourcesRegistry.instance().types, _Recipes.scheme()
     before, types[scheme] = types[scheme], _Recipes
     _Recipes.pending = PendingFiles()  # a failed composition may have left files
     try:
@@ -174,10 +159,9 @@ def _model_is(name: str, *, _root_: DictConfig) -> bool:
 
 
 def register_sources() -> None:
-    """Makes Hydra read files with `_Files` and resolve `model_is`. Safe to call repeatedly."""
+    """Registers the source of schemas and the resolver `model_is`. Safe to call repeatedly."""
     OmegaConf.register_new_resolver("model_is", _model_is, replace=True)
     Plugins.instance()  # registers Hydra's sources, which `register` cannot replace
-    SourcesRegistry.instance().types[_Files.scheme()] = _Files
     SourcesRegistry.instance().types[StructuredConfigSource.scheme()] = StructuredConfigSource
 
 

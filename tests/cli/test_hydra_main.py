@@ -178,14 +178,13 @@ def test_resume_checks_overrides_against_the_saved_run(tmp_path, saved, section,
     ("file", "text", "choice"),
     [
         ("experiment/mine.yaml", "learner:\n  num_steps: 123\n", "experiment=mine"),
-        ("experiment/mine.yml", "learner: {num_steps: 123}\nsearch:\n", "experiment=mine"),
-        ("experiment/mine.yml", "learner: {num_steps: 123}", "experiment=mine.yml"),
+        ("experiment/mine.yaml", "learner: {num_steps: 123}\nsearch:\n", "experiment=mine"),
         ("debug/mine.yaml", "defaults: [smoke, _self_]\nlearner: {num_steps: 123}", "debug=mine"),
         ("learner/mine.yaml", "learner: {num_steps: 123}", "learner=mine"),
         ("learner/mine.yaml", "num_steps: 123", "learner=mine"),
     ],
 )
-def test_recipe_needs_no_package_header_and_may_end_in_yml(tmp_path, file, text, choice):
+def test_recipe_needs_no_package_header(tmp_path, file, text, choice):
     (tmp_path / "my_conf" / file).parent.mkdir(parents=True)
     (tmp_path / "my_conf" / file).write_text(text)
     out, _ = command("--config-dir=my_conf", "env=hex", choice, "--cfg", "job", folder=tmp_path)
@@ -195,8 +194,8 @@ def test_recipe_needs_no_package_header_and_may_end_in_yml(tmp_path, file, text,
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("", "mine.yaml is empty"),
-        ("# later\n", "mine.yaml is empty"),
+        ("", "mine.yaml: the file is empty"),
+        ("# later\n", "mine.yaml: the file is empty"),
         ("12\n", "mine.yaml cannot be read"),
         ("# @package global\nseed: 1\n", "begins with `# @package _global_`"),
     ],
@@ -206,6 +205,13 @@ def test_unusable_recipe_is_named_in_the_error(tmp_path, text, message):
     (tmp_path / "experiment" / "mine.yaml").write_text(text)
     _, err = command("-cd", ".", "experiment=mine", folder=tmp_path, code=1)
     assert message in err
+
+
+def test_recipe_that_ends_in_yml_gets_its_new_name(tmp_path):
+    (tmp_path / "experiment").mkdir()
+    (tmp_path / "experiment" / "mine.yml").write_text("seed: 1")
+    _, err = command("-cd", ".", "experiment=mine", folder=tmp_path, code=1)
+    assert "mine.yml: rename it to mine.yaml" in err
 
 
 def test_help_is_custom_and_creates_no_files(tmp_path: Path) -> None:

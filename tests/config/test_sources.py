@@ -1,4 +1,4 @@
-"""Experiments and saved configs load in the encodings and layouts that editors produce."""
+"""Experiments and saved configs load as editors save them, or the error names the file."""
 
 import codecs
 
@@ -8,14 +8,14 @@ from hydra.core.config_store import ConfigStore
 from hydra.errors import HydraException
 
 from muzero.config.compose import compose
-from muzero.config.sources import read_yaml
+from muzero.config.sources import read_yaml, recipe_sources
 from muzero.config.store import CONFIG_FILE, config_dir, load_config, register, save_config
 
 PLAIN = "# @package _global_\nlearner:\n  num_steps: 1234\n"
+NOT_UTF8 = r"mine\.yaml is not UTF-8 text; save it as UTF-8"
 SAVED_AS = {
     "plain": PLAIN.encode(),
     "byte order mark": codecs.BOM_UTF8 + PLAIN.encode(),
-    "UTF-16": PLAIN.encode("utf-16"),
     "Windows": PLAIN.replace("\n", "\r\n").encode(),
     "dashes": b"---\n" + PLAIN.encode(),
     "everything": ("\ufeff\n# Jürgen's\n---\n" + PLAIN + "\n\n...\n")
@@ -28,32 +28,33 @@ def composed(folder, content):
     (folder / "experiment").mkdir()
     (folder / "experiment" / "mine.yaml").write_bytes(content)
     (folder / "root.yaml").write_text("learner: {num_steps: 1}\n")
-    with hydra.initialize_config_dir(version_base="1.3", config_dir=str(folder)):
+    with recipe_sources(), hydra.initialize_config_dir(version_base="1.3", config_dir=str(folder)):
         return hydra.compose("root", overrides=["+experiment=mine"])
 
 
 @pytest.mark.parametrize("name", SAVED_AS)
-def test_experiment_loads_in_any_encoding(tmp_path, name):
+def test_experiment_loads_as_editors_save_it(tmp_path, name):
     assert composed(tmp_path, SAVED_AS[name]) == {"learner": {"num_steps": 1234}}
 
 
 @pytest.mark.parametrize(
     ("content", "words"),
     [
-        ("# Jürgen's\nseed: 1\n".encode("cp1252"), r"line 1 is no UTF-8.*save it as UTF-8"),
-        ("seed: 1\nname: x\n".encode("utf-16-le"), r"line 1 is no UTF-8"),
+        ("# Jürgen's\nseed: 1\n".encode("cp1252"), NOT_UTF8),
+        ("seed: 1\n".encode("utf-16"), NOT_UTF8),
+        ("seed: 1\nname: x\n".encode("utf-16-le"), NOT_UTF8),
         (b"learner:\n\tnum_steps: 5\n", r"mine\.yaml, line 2: .*spaces, not with tabs"),
         (b"- 1\n- 2\n", r"mine\.yaml must hold settings"),
     ],
 )
-def test_unreadable_file_is_reported_with_its_line(tmp_path, content, words):
+def test_unreadable_file_is_named_in_the_error(tmp_path, content, words):
     with pytest.raises(HydraException, match=words):
         composed(tmp_path, content)
     with pytest.raises(ValueError, match=words):
         read_yaml(tmp_path / "experiment" / "mine.yaml")
 
 
-def test_saved_config_loads_in_any_encoding(tmp_path):
+def test_saved_config_loads_after_editing_on_windows(tmp_path):
     path = save_config(compose(["seed=7"]), tmp_path)
     path.write_bytes(("\ufeff---\n" + path.read_text()).replace("\n", "\r\n").encode())
     assert path.name == CONFIG_FILE

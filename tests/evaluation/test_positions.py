@@ -32,7 +32,7 @@ def test_lines_are_parsed_into_positions(tmp_path):
     "content",
     [
         "\ufeff44444 -1\r\n\r\n1 5\r\n".encode(),
-        "44444\t-1\r\n1\t5\r\n".encode("utf-16"),
+        b"44444\t-1\r\n1\t5\r\n",
         b"44444;-1\r   \r1;5;\r;;",
         b'"44444", "-1"\n"1", "5"\n',
         "44444,\N{MINUS SIGN}1\n1,5".encode(),
@@ -70,7 +70,7 @@ def test_empty_or_unreadable_files_are_rejected(tmp_path):
     with pytest.raises(ValueError, match=r"none\.txt cannot be read"):
         read_positions(tmp_path / "none.txt")
     (tmp_path / "some.txt").write_bytes(b"1 \xff\n")  # invalid UTF-8
-    with pytest.raises(ValueError, match=r"some\.txt cannot be read"):
+    with pytest.raises(ValueError, match=r"some\.txt is not UTF-8"):
         read_positions(tmp_path / "some.txt")
 
 
