@@ -19,6 +19,9 @@ from tests.promises.outputs import decisions
 OF_3E454A0 = ["grid", "tiles", "table", "history", "dice_counts", "last_move"]
 OF_45730A28 = ["sprites", "graph", "pooled", "sparse"]
 """These trained for hundreds of steps, so that their outputs depend on every head."""
+OF_B1B35624 = ["gated_counts", "move_head", "latent_fallback", "sprite_patches"]
+EXPORTED = "exported_dict_board"
+"""An agent of b1b35624, without training state."""
 NAMES = [
     "q_discrete",
     "q_continuous",
@@ -33,6 +36,7 @@ NAMES = [
     "seats",
     *OF_3E454A0,
     *OF_45730A28,
+    *OF_B1B35624,
 ]
 
 
@@ -40,7 +44,7 @@ NAMES = [
 def unpacked(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Unpacks each release into its own directory, once, because that is slower than a test."""
     root = tmp_path_factory.mktemp("releases")
-    for release in ("79ae70f", "3e454a0", "45730a28"):
+    for release in ("79ae70f", "3e454a0", "45730a28", "b1b35624"):
         unpack(f"format_1_{release}.tar.xz", root / release)
     return root
 
@@ -50,13 +54,14 @@ def runs(unpacked: Path, tmp_path: Path, name: str) -> Path:
     if name == "history":
         pytest.importorskip("popgym")
     releases = dict.fromkeys(OF_3E454A0, "3e454a0") | dict.fromkeys(OF_45730A28, "45730a28")
+    releases |= dict.fromkeys([*OF_B1B35624, EXPORTED], "b1b35624")
     source = unpacked / releases.get(name, "79ae70f")
     shutil.copytree(source / name, tmp_path / name, symlinks=True)
     shutil.copy(source / "outputs.json", tmp_path)
     return tmp_path
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", [*NAMES, EXPORTED])
 def test_agent_decides_as_it_did(runs: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     # The outputs were recorded on a CPU on which search.bfloat16=null means float32.
     monkeypatch.setattr("muzero.inference.precision.bfloat16_unit", lambda: None)
