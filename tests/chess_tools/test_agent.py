@@ -10,8 +10,8 @@ from unittest import mock
 import pyspiel
 import pytest
 
+from muzero.cli.evaluate.command import EvaluateArguments, evaluate
 from muzero.config.store import load_config
-from muzero.evaluate import EvaluateArguments, evaluate
 from muzero.play.analyst import Analyst, RunCheckpoints
 from muzero.play.uci.engine import Engine
 from muzero.runtime.assembly.components import Builder

@@ -4,7 +4,7 @@ import shutil
 
 import yaml
 
-from muzero.evaluate import EvaluateArguments, evaluate
+from muzero.cli.evaluate.command import EvaluateArguments, evaluate
 from muzero.storage.runs import run_folder
 
 
