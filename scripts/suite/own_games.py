@@ -141,8 +141,9 @@ class Game(gymnasium.Env[Any, Any]):
         self.action_space = spaces.Discrete(self.num_moves)
         shown = self.observe()
         if form == "prepared":
-            self.action_layout = self.layout()
-            self.action_space = spaces.Discrete(len(self.action_layout))
+            layout = self.layout()
+            self.metadata = self.metadata | {"muzero": {"action_layout": layout}}
+            self.action_space = spaces.Discrete(len(layout))
             self.observation_space = spaces.Box(0, 1, shown.shape, np.float32)
         elif form == "flat":
             limits = np.array(list(self.bounds.values()))

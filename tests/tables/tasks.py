@@ -18,7 +18,7 @@ class Pick(gymnasium.Env):
     ):
         self.fixed = fixed
         self.form, self.size, self.others = form, size, others
-        self.metadata = {"table": declared}
+        self.metadata = {} if declared is None else {"muzero": {"table": declared}}
         index = np.arange(size * options)
         self.rows = index // options if row_major else index % size
         self.action_space = spaces.Discrete(others + size * options)

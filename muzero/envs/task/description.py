@@ -14,7 +14,6 @@ from muzero.envs.symmetry import Symmetries
 from muzero.layouts.base import Layout
 from muzero.layouts.plain import to_plain
 from muzero.layouts.registry import all_layouts, as_entry
-from muzero.layouts.released import former_declarations
 
 METADATA_KEY = "muzero"
 DECLARED = "declared by the environment"
@@ -107,8 +106,13 @@ class TaskDescription(Properties):
 
 
 def merged_declarations(name: str, owners: list[Any]) -> dict[str, Any]:
-    """Merges the declarations of an environment and its wrappers. The outermost wins."""
+    """Merges the declarations of an environment and its wrappers. The outermost wins.
+
+    Raises:
+        ValueError: A declaration is not a dict, or an entry is outside of it.
+    """
     declared: dict[str, Any] = {}
+    misplaced: dict[str, str] = {}
     for owner in reversed(owners):
         metadata = getattr(owner, "metadata", None) or {}
         own = metadata.get(METADATA_KEY, {})
@@ -117,7 +121,19 @@ def merged_declarations(name: str, owners: list[Any]) -> dict[str, Any]:
             raise ValueError(
                 f'{name}: metadata["{METADATA_KEY}"] is {own!r}; make it a dict with any of {known}'
             )
-        declared |= former_declarations(owner, metadata) | dict(own)
+        declared |= own
+        if metadata.get("table") is not None:
+            misplaced["table"] = 'metadata["table"]'
+        if getattr(owner, "action_layout", None) is not None:
+            misplaced["action_layout"] = "the attribute action_layout"
+
+    # Ignoring such an entry would train on a guess instead of what the author stated.
+    for key, place in misplaced.items():
+        if key not in declared:
+            raise ValueError(
+                f'{name}: {place} is not read; move it to metadata["{METADATA_KEY}"]["{key}"], or '
+                "rename it if it means something else"
+            )
     return declared
 
 

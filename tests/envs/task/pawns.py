@@ -30,10 +30,7 @@ class Pawns(gymnasium.Env):
         self.observation_space = spaces.Box(-1, 1, (ROWS, COLUMNS), np.int8)
         self.action_space, self.goal_columns = spaces.Discrete(len(STEPS)), goal_columns
         if layout is not None:
-            if layout == "true":
-                self.metadata = {"muzero": {"action_layout": LAYOUT}}
-            else:  # as earlier releases had it
-                self.action_layout = layout
+            self.metadata = {"muzero": {"action_layout": LAYOUT if layout == "true" else layout}}
 
     def reset(self, *, seed=None, options=None):
         super().reset(seed=seed)
