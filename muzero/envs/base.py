@@ -15,7 +15,6 @@ from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
 from muzero.layouts.base import Layout
-from muzero.layouts.released import with_released_fields
 
 FloatArray = npt.NDArray[np.float32]
 IntArray = npt.NDArray[np.int32]
@@ -52,7 +51,6 @@ def check_size(name: str, size: int, num_actions: int = 1, num_players: int = 1)
         )
 
 
-@with_released_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EnvSpec:
     """Static description of an environment, as the rest of the trainer needs it."""

@@ -15,7 +15,6 @@ from torch import Tensor, nn
 from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.envs.symmetry import Symmetries
 from muzero.layouts.base import Layout
-from muzero.layouts.released import with_released_fields
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
 from muzero.network.support import Support
@@ -28,7 +27,6 @@ ILLEGAL_PENALTY = 100.0
 """Subtracted from the policy logits of those moves, so that Q-values cannot outweigh it."""
 
 
-@with_released_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NetworkSpec:
     """The properties of an environment that determine a network's inputs and outputs."""

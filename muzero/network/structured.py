@@ -9,11 +9,9 @@ import torch
 from torch import Tensor
 
 from muzero.envs.layout import FrameLayout
-from muzero.layouts.released import with_released_fields
 from muzero.network.base import NetworkSpec
 
 
-@with_released_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StructuredSpec(NetworkSpec):
     """A `NetworkSpec` for observations with named parts, which `unpack` extracts."""

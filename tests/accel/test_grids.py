@@ -38,7 +38,7 @@ def make(height, width, num_planes, num_features, on_cells, num_channels, seed=0
         options=np.zeros(num_cells, int) if on_cells else np.arange(3),
     )
     network = GridNetwork(
-        NetworkSpec(observation_shape=(size,), num_actions=num_actions, grid=grid),
+        NetworkSpec(observation_shape=(size,), num_actions=num_actions, state_layout=grid),
         reward_support=Support(1.0, 3),
         num_channels=num_channels,
         num_layers=num_layers,

@@ -35,7 +35,7 @@ FRAMES = np.eye(LENGTH, dtype=np.float32)[:, None, None]
 
 
 def make_network():
-    spec = NetworkSpec(observation_shape=(1, 1, LENGTH), num_actions=2, grid=GRID)
+    spec = NetworkSpec(observation_shape=(1, 1, LENGTH), num_actions=2, state_layout=GRID)
     support = Support(1.0, 3, transform=False)
     return GridNetwork(spec, reward_support=support, num_channels=4, num_layers=1, hidden_size=8)
 

@@ -36,7 +36,7 @@ def run(tmp_path_factory):
 def test_each_form_of_observation_is_read_as_a_grid(form, tmp_path):
     settings = f"env.kwargs.form={form}", "learner.num_steps=2", "evaluation.games=0"
     run = muzero.train(*SMALL, *settings, f"run_dir={tmp_path / 'run'}")
-    agent, grid = run.agent(), Builder.of(load_config(run.folder)).spec.grid
+    agent, grid = run.agent(), Builder.of(load_config(run.folder)).spec.state_layout
     assert (grid.height, grid.width, grid.num_features) == (4, 4, form == "parts")
     observation, info = agent.make_env().reset(seed=0)
     assert info["action_mask"][agent.choose(observation, info).action]

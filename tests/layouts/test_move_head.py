@@ -63,7 +63,7 @@ def test_a_move_gets_the_product_of_its_squares_and_a_pass_its_dense_output(is_s
 
 @pytest.mark.medium
 def test_chess_moves_lead_to_the_squares_of_their_notation():
-    board = builder(CHESS).spec.board
+    board = builder(CHESS).spec.state_layout
     game = pyspiel.load_game("chess")
     position = "k7/8/8/1n5p/3Q4/8/2p3N1/B3K2R {} - - 0 1"
     distances = set()

@@ -88,7 +88,7 @@ class RingOfARelease(ScalarNetwork):
 @pytest.mark.medium
 def test_a_scalar_network_is_still_a_layout(tmp_path):
     run = muzero.train(*SHORT.split(), f"run_dir={tmp_path}/run", env=Lamps, network=RingOfARelease)
-    assert run.agent().model.spec.custom_layout.size == SIZE
+    assert run.agent().model.spec.state_layout.size == SIZE
     assert run.metrics["reanalyze/refreshed_returns"][-1] > 0
 
 

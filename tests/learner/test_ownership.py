@@ -123,7 +123,7 @@ def test_long_runs_predict_it_on_the_squares_of_the_frame(game):
     command = f"env=open_spiel env.game={game} runtime.cores=1 runtime.minutes=300"
     long = derived(command)
     assert long.config.env.ownership and long.config.selfplay.max_opening_moves < 20
-    entries = long.spec.board.entries
+    entries = long.spec.state_layout.entries
     assert (entries % entries.shape[2] == np.arange(entries.shape[2])).all()
     assert not derived(f"{command} selfplay.segment_length=40").config.env.ownership
 

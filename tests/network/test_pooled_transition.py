@@ -29,7 +29,10 @@ def test_pooled_ones_are_the_sizes_of_connected_components(shape):
     snake[3::4, 1:] = False
     boards = np.stack([snake, *(np.random.default_rng(0).random((200, *shape)) < 0.6)])
     board = replace(
-        builder(TIC_TAC_TOE).spec.board, height=shape[0], width=shape[1], is_binary=np.ones(1, bool)
+        builder(TIC_TAC_TOE).spec.state_layout,
+        height=shape[0],
+        width=shape[1],
+        is_binary=np.ones(1, bool),
     )
     position = torch.tensor(boards).float().flatten(1)[..., None]
     for stones, pooled in zip(boards, RegionPooling(board)(position, position), strict=True):
@@ -54,7 +57,7 @@ def test_only_games_that_need_it_get_the_pooled_transition():
 def test_both_chess_players_see_the_same_start_and_play_from_the_same_squares():
     network = builder(CHESS).network()
     start, _ = network.observe(random_moves(CHESS, 1, 1)[0])
-    board = builder(CHESS).spec.board
+    board = builder(CHESS).spec.state_layout
     assert torch.equal(network.hand_over(start, torch.ones(1).long()), start)
     assert (board.squares[0] == board.squares[1]).all() and board.num_square_options == 73
 
@@ -94,5 +97,5 @@ def test_init_from_keeps_the_transition_and_the_view_of_its_source(tmp_path):
         run = muzero.train(*command.split(), f"run_dir={tmp_path}/run")
     continued = builder(f"{TIC_TAC_TOE} init_from={run.folder}")
     assert continued.config.network.pooled_transition
-    assert continued.spec.board.handover.tolist() == list(range(27))
-    assert builder(TIC_TAC_TOE).spec.board.handover.tolist() != list(range(27))
+    assert continued.spec.state_layout.handover.tolist() == list(range(27))
+    assert builder(TIC_TAC_TOE).spec.state_layout.handover.tolist() != list(range(27))

@@ -20,7 +20,7 @@ ACTIONS = np.random.default_rng(0).integers(3, size=49)
 
 @pytest.fixture
 def network():
-    spec = NetworkSpec(observation_shape=(FRAME_SIZE,), num_actions=3, sprites=SPRITES)
+    spec = NetworkSpec(observation_shape=(FRAME_SIZE,), num_actions=3, state_layout=SPRITES)
     config = SpritesConfig(transition="changes", num_channels=16, head_hidden_size=32)
     return make_network(config, spec, 0)
 
@@ -80,7 +80,7 @@ def test_screen_patches_equal_a_strided_convolution():
 
 
 def test_latent_state_depends_on_the_screen_patches(frames):
-    spec = NetworkSpec(observation_shape=(FRAME_SIZE,), num_actions=3, sprites=SPRITES)
+    spec = NetworkSpec(observation_shape=(FRAME_SIZE,), num_actions=3, state_layout=SPRITES)
     config = SpritesConfig(transition="changes", latent_steps=3, view_channels=4)
     network = make_network(config, spec, 0)
     network.to_state(frames)[:, 0].sum().backward()

@@ -57,7 +57,7 @@ def test_a_warm_start_keeps_the_weights_and_the_avatar(run, latent_steps, tmp_pa
     warm = muzero.train(*SMALL, *settings, f"init_from={run.folder}", f"run_dir={tmp_path / 'run'}")
     name = "representation.first.weight" if latent_steps else "prediction.encoder.first.weight"
     torch.testing.assert_close(weights(warm)[f"network/{name}"], weights(run)[f"average/{name}"])
-    assert make_spec(load_config(warm.folder).env).sprites.avatar_colour == 0x00C800
+    assert make_spec(load_config(warm.folder).env).state_layout.avatar_colour == 0x00C800
 
 
 def test_a_warm_start_keeps_the_patches_of_its_source(tmp_path):

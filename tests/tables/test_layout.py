@@ -29,7 +29,7 @@ def builder(*command):
 )
 def test_each_form_of_observation_is_read_as_a_table(form, counts):
     made = builder(*PICK, f"env.kwargs.form={form}")
-    table, network, env = made.spec.table, made.network(), make_env(made.config.env, 1)
+    table, network, env = made.spec.state_layout, made.network(), make_env(made.config.env, 1)
     assert (table.num_columns, table.num_features, table.num_matrices) == counts
     assert made.config.targets.discount == 1.0
     env.reset(0)
@@ -46,7 +46,7 @@ def test_each_form_of_observation_is_read_as_a_table(form, counts):
 @pytest.mark.parametrize("row_major", [True, False])
 def test_options_and_actions_without_a_row_are_found(row_major):
     kwargs = "env.kwargs.options=2", "env.kwargs.others=1", f"env.kwargs.row_major={row_major}"
-    rows, options = builder(*PICK, *kwargs).spec.table.actions
+    rows, options = builder(*PICK, *kwargs).spec.state_layout.actions
     own = np.divmod(np.arange(10), 2) if row_major else np.divmod(np.arange(10), 5)[::-1]
     assert (rows.tolist(), options.tolist()) == ([5, *own[0]], [2, *own[1]])
 
@@ -54,7 +54,7 @@ def test_options_and_actions_without_a_row_are_found(row_major):
 def test_an_environment_can_declare_a_layout_that_random_play_does_not_show():
     hidden = *PICK, "env.kwargs.form=hidden"
     assert algorithm_of(adapted(*hidden)).name == "action_values"
-    assert builder(*hidden, "env.kwargs.declared={num_rows:5}").spec.table.num_rows == 5
+    assert builder(*hidden, "env.kwargs.declared={num_rows:5}").spec.state_layout.num_rows == 5
     with pytest.raises(ValueError, match="no table with"):
         adapted(*hidden, "env.kwargs.declared={num_rows:4}")
     with pytest.raises(ValueError, match=r"any of num_rows \(int\)"):

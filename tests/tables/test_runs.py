@@ -55,7 +55,7 @@ def test_other_sizes_are_evaluated_and_warm_started_but_not_resumed(run, tmp_pat
     warm = muzero.train(*TOUR, *SMALL, *settings, f"run_dir={tmp_path / 'warm'}")
     name = "prediction.encoder.row.weight"
     torch.testing.assert_close(weights(warm)[f"network/{name}"], weights(run)[f"average/{name}"])
-    tables = [Builder.of(load_config(each.folder)).spec.table for each in (run, warm)]
+    tables = [Builder.of(load_config(each.folder)).spec.state_layout for each in (run, warm)]
     np.testing.assert_array_equal(tables[0].center, tables[1].center)
     with pytest.raises(ValueError, match="cannot change"):
         muzero.train(f"resume={run.folder}", larger)
@@ -67,7 +67,7 @@ def test_a_number_means_the_same_when_its_bounds_grow_with_the_size(tmp_path):
     for size in (5, 9):
         agent = run.agent(overrides=[f"env.kwargs.size={size}"])
         frame = agent.translator.position(*agent.make_env().reset(seed=0)).observation
-        firsts.append(agent.model.spec.table.states(frame, None)[0, :10])
+        firsts.append(agent.model.spec.state_layout.states(frame, None)[0, :10])
     np.testing.assert_allclose(*firsts, atol=1e-5)
     with pytest.raises(ValueError, match="more than the number of rows"):
         run.agent(overrides=["env.kwargs.size=9", "env.kwargs.form=transposed"])

@@ -269,7 +269,9 @@ def test_resumed_run_is_exact_and_derives_nothing_again(tmp_path, monkeypatch, c
     monkeypatch.setattr("muzero.envs.task.probe.select_layout", None)
     muzero.train(f"resume={part.folder}", "learner.num_steps=20")
     spec = make_spec(load_config(part.folder).env)
-    assert spec.board.height == 5 if command == PAWNS else len(spec.counts.factors) == 16
+    assert (
+        spec.state_layout.height == 5 if command == PAWNS else len(spec.state_layout.factors) == 16
+    )
     name = "checkpoints/step_00000020/acting.safetensors"
     assert_equal(load_file(whole.folder / name), load_file(part.folder / name))
 

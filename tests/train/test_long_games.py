@@ -153,7 +153,7 @@ def test_resumed_run_is_exact_and_can_start_another(tmp_path, command):
     assert_equal(load_file(whole.folder / name), load_file(part.folder / name))
     source, child = load_config(whole.folder), resolved(f"{command} init_from={whole.folder}")
     assert child.env.num_stacked_frames == source.env.num_stacked_frames
-    assert make_spec(child.env).board.has_chance == (command == SLIPPERY)
+    assert make_spec(child.env).state_layout.has_chance == (command == SLIPPERY)
     assert child.network.transition == "changes"
 
 
@@ -202,7 +202,7 @@ def test_every_morris_action_is_placed_where_its_piece_arrives():
     white = np.array([start.child(a).observation_tensor()[:49] for a in range(24)])
     points = (white - start.observation_tensor()[:49]).argmax(1)
     targets = [int(start.action_to_string(0, action).split()[-1]) for action in range(600)]
-    board = builder("env=open_spiel env.game=nine_mens_morris").spec.board
+    board = builder("env=open_spiel env.game=nine_mens_morris").spec.state_layout
     assert board.squares[0, :, 0].tolist() == points[targets].tolist()
 
 
