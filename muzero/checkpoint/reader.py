@@ -4,6 +4,7 @@ import copy
 import json
 import re
 from collections.abc import Callable, Mapping
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Self
 
@@ -22,10 +23,12 @@ from muzero.checkpoint.parts import (
     read_array,
     read_bytes,
 )
+from muzero.migration.settings import migrate, version_of
 
 _REPLAY_DATA = re.compile(r"replay(_\d+)?|reanalyze_queue(_state)?")
 """The parts that `replay.save_with_checkpoint=false` omits."""
 _WEIGHTS = "acting"
+_SETTINGS = "config"
 
 
 class CheckpointError(RuntimeError):
@@ -33,7 +36,10 @@ class CheckpointError(RuntimeError):
 
 
 class Checkpoint:
-    """A checkpoint on disk with a validated manifest. Parts are read and verified on demand."""
+    """A checkpoint on disk with a validated manifest. Parts are read and verified on demand.
+
+    Those that an earlier release saved are migrated as they are read (`muzero.migration`).
+    """
 
     def __init__(self, path: Path):
         self.path = path
@@ -137,7 +143,7 @@ class Checkpoint:
         if name in self._changes:
             return copy.deepcopy(self._changed(name))
         content = self._content(name, JSON)
-        return {} if content is None else json.loads(content)
+        return {} if content is None else self._migrated(name, json.loads(content))
 
     def part(self, name: str) -> dict[str, Any]:
         """Reads a part of any kind."""
@@ -146,6 +152,21 @@ class Checkpoint:
         if kind == ARRAYS:
             return self.arrays(name)
         return self.tensors(name) if kind == TENSORS else self.json(name)
+
+    def _migrated(self, name: str, part: dict[str, Any]) -> dict[str, Any]:
+        """Returns a part as this release would have saved it."""
+        if _SETTINGS not in self._manifest.parts:  # an exported agent has only weights
+            return part
+        source = self.path / f"{_SETTINGS}.json"
+        if name == _SETTINGS:
+            return migrate(part, source)
+        version_of(self._saved_settings, source)
+        return part
+
+    @cached_property
+    def _saved_settings(self) -> dict[str, Any]:
+        settings: dict[str, Any] = json.loads(self._content(_SETTINGS, JSON) or "{}")
+        return settings
 
     def _changed(self, name: str) -> dict[str, Any]:
         part = self._changes[name]

@@ -17,6 +17,7 @@ from hydra.errors import HydraException
 from omegaconf import MISSING, DictConfig, OmegaConf, open_dict
 from omegaconf.errors import OmegaConfBaseException, ValidationError
 
+from muzero.config.checks.single import settings as all_values
 from muzero.config.differences import NOT_SAVED, differences
 from muzero.config.downloaded import check_literal, is_downloaded, restrict
 from muzero.config.legacy import listed
@@ -26,6 +27,7 @@ from muzero.config.sources import cloned, maximize_in_optuna, read_yaml, registe
 from muzero.config.suggest import explain_unknown
 from muzero.config.tiers import list_tier
 from muzero.host.durable import replace_file
+from muzero.migration.settings import NewerVersionError, migrate, with_version
 
 FIXED_SECTIONS = ("env", "network")
 """Sections that cannot change during a run."""
@@ -199,12 +201,6 @@ def is_fixed(key: str) -> bool:
     return key.partition(".")[0] in (*FIXED_SECTIONS, "data") and key not in NEVER_FIXED
 
 
-def upgrade(saved: Any) -> None:
-    """Adds to saved settings those whose absence means something other than today's default."""
-    if saved["env"]["kind"] == "gym" and "preprocessing" not in saved["env"]:
-        saved["env"]["preprocessing"] = "dtype"
-
-
 def restore_command(run: Path, checkpoint: Path) -> str:
     """Returns the shell command that replaces a run's config file with a checkpoint's copy."""
     return shlex.join(["cp", str(checkpoint / _CHECKPOINT_COPY), str(run / CONFIG_FILE)])
@@ -218,25 +214,21 @@ def plain_settings(config: Config) -> dict[str, Any]:
 def _write(config: Config, target: Path, header: list[str]) -> None:
     """Writes the file atomically."""
     comment = "".join(f"# {line}\n" for line in header)
-    text = comment + OmegaConf.to_yaml(OmegaConf.create(plain_settings(config)))
+    text = comment + OmegaConf.to_yaml(OmegaConf.create(with_version(plain_settings(config))))
     replace_file(target, text.encode("utf-8", "surrogateescape"))
 
 
 def load_config(
-    run_dir: str | Path,
-    overrides: Sequence[str] = (),
-    *,
-    plays: bool = False,
-    resizes: bool = False,
+    run_dir: str | Path, overrides: Sequence[str] = (), *, plays: bool = False
 ) -> Config:
     """Loads a run's config and applies `overrides`, such as `learner.num_steps=20000`.
 
     `runtime=ray` or `runtime=local` changes the runtime, and keeps the settings that both have.
+    Settings that an earlier release saved are migrated (`muzero.migration`).
     The settings of a downloaded agent are restricted first (`muzero.config.downloaded`).
 
     Args:
         plays: Whether the agent will only play, so that `ENV_ARGUMENTS` may change.
-        resizes: An earlier name of `plays`.
 
     Raises:
         ValueError: There is no run, or an override is unknown, has the wrong type or is not
@@ -249,22 +241,25 @@ def load_config(
     restricted = _restricted_settings(path) if is_downloaded(run) else None
     runtime = _chosen_runtime(overrides)
     try:
-        saved = read_yaml(path) if restricted is None else restricted
+        saved = _read_settings(path) if restricted is None else restricted
         if absent := [name for name in VARIANTS if name not in saved]:
             raise ValueError(f"it has no section {absent[0]}" if saved else "it is empty")
-        upgrade(saved)
+        settings = migrate(saved, path)
         if runtime is not None:
             own = [each.name for each in fields(VARIANTS["runtime"][runtime])]
-            saved.runtime = {k: x for k, x in saved.runtime.items() if k in own} | {"kind": runtime}
-        merged = cloned(_typed_settings(*(saved[name].kind for name in VARIANTS)))
-        merged.merge_with(saved)
+            shared = {name: x for name, x in settings["runtime"].items() if name in own}
+            settings["runtime"] = shared | {"kind": runtime}
+        merged = cloned(_typed_settings(*(settings[name]["kind"] for name in VARIANTS)))
+        merged.merge_with(settings)
         merged.run_dir, merged.resume, merged.init_from = "", None, None
+    except NewerVersionError:
+        raise
     except Exception as error:
         # Whatever is wrong with the file, the user has to know which file it was.
         raise ValueError(f"{path} cannot be read: {error}{_repair(run)}") from error
     if absent := [str(name) for name in merged if name not in saved and name not in NOT_SAVED]:
         _check_not_truncated(run, merged, absent)
-    free = ("evaluation.env_kwargs", *(ENV_ARGUMENTS if plays or resizes else ()))
+    free = ("evaluation.env_kwargs", *(ENV_ARGUMENTS if plays else ()))
     for override in overrides:
         _apply(merged, override, run, overrides, free)
     config = to_config(merged)
@@ -307,15 +302,19 @@ def _check_not_truncated(run: Path, merged: DictConfig, absent: list[str]) -> No
     copy = _checkpoint_copy(run)
     if copy is None or is_downloaded(run):  # `restrict` leaves sections out
         return
-    changed = {each.name.partition(".")[0] for each in differences(copy[1], to_config(merged))}
+    found = differences(migrate(copy[1], copy[0]), to_config(merged))
+    changed = {each.name.partition(".")[0] for each in found}
     if lost := [name for name in absent if name in changed]:
         raise ValueError(f"{run / CONFIG_FILE} lacks {', '.join(lost)}{_repair(run)}")
 
 
-def _restricted_settings(path: Path) -> DictConfig:
+def _read_settings(path: Path) -> dict[str, Any]:
+    return cast("dict[str, Any]", OmegaConf.to_container(read_yaml(path), resolve=False))
+
+
+def _restricted_settings(path: Path) -> dict[str, Any]:
     check_literal(path)
-    settings: Any = OmegaConf.to_container(read_yaml(path), resolve=False)
-    return OmegaConf.create(restrict(settings, path.parent))
+    return restrict(_read_settings(path), path.parent)
 
 
 @lru_cache(maxsize=1024)
@@ -385,7 +384,11 @@ def _typed_settings(*chosen: str) -> DictConfig:
         name: variants[kind]()
         for (name, variants), kind in zip(VARIANTS.items(), chosen, strict=False)
     }
-    schema: DictConfig = OmegaConf.structured(Config(**kinds))
+    config = Config(**kinds)
+    for _, value, _ in all_values(config):
+        if isinstance(value, dict):  # a merge would add the default's keys to the saved ones
+            value.clear()
+    schema: DictConfig = OmegaConf.structured(config)
     return schema
 
 

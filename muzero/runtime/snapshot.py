@@ -19,6 +19,7 @@ from dataclasses import asdict
 import numpy as np
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Part
+from muzero.migration.settings import with_version
 from muzero.runtime.collection import Work
 from muzero.runtime.local_components import LocalComponents
 from muzero.runtime.saved_games import first_games, without_episodes
@@ -90,7 +91,7 @@ def _main_parts(run: LocalComponents, selfplay: Arrays, selfplay_state: Part) ->
             "gatekeeper": None if gate is None else {n: gate[n] for n in ("accepted", "rejected")},
             "judges": gate is not None and gate["is_due"],
         },
-        "config": asdict(run.config),
+        "config": with_version(asdict(run.config)),
         **run.evaluations.parts(),
     }
     if run.config.replay.save_with_checkpoint:

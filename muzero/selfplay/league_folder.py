@@ -20,6 +20,7 @@ from torch import Tensor
 
 from muzero.host.durable import create_file, replace_file
 from muzero.host.literal import command_line
+from muzero.migration.settings import migrate
 from muzero.selfplay.league import Player
 from muzero.selfplay.payoff import Scores
 from muzero.weights import Weights, load_weights, save_weights
@@ -36,24 +37,18 @@ class Card(NamedTuple):
     run: str
     """Directory of the player's run."""
     game: dict[str, Any]
-    """Environment and network settings, which all players in a league must share."""
+    """Environment and network settings, which all players must share, with their version."""
 
 
 class LeagueFolder:
     """One learning player's access to the league directory.
 
-    Args:
-        defaults: For each section of `Card.game`, values of settings that older versions lacked.
-
     Raises:
         ValueError: If another run owns the name, or other players have different game settings.
     """
 
-    def __init__(
-        self, folder: Path, name: str, card: Card, defaults: Mapping[str, dict[str, Any]]
-    ) -> None:
+    def __init__(self, folder: Path, name: str, card: Card) -> None:
         self._folder, self.name, self._card = folder, name, card
-        self._defaults = defaults
         self._own = folder / name
         self._warned: set[Path] = set()
         self._join()
@@ -128,12 +123,10 @@ class LeagueFolder:
 
     def _join(self) -> None:
         """Create this player's card, or validate the existing one."""
+        own = migrate(self._card.game, self._own / _CARD)
         for name, card in self._cards():
-            parts = [
-                part
-                for part, settings in self._card.game.items()
-                if self._defaults[part] | card.game[part] != settings
-            ]
+            theirs = migrate(card.game, self._folder / name / _CARD)
+            parts = [part for part in own if theirs[part] != own[part]]
             if name != self.name and parts:
                 raise ValueError(
                     f"league.folder={self._folder} has players with other settings of "

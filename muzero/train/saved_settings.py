@@ -7,14 +7,7 @@ from typing import TYPE_CHECKING
 
 from muzero.config.differences import Difference, differences
 from muzero.config.downloaded import is_downloaded
-from muzero.config.store import (
-    CONFIG_FILE,
-    history,
-    is_fixed,
-    load_config,
-    restore_command,
-    upgrade,
-)
+from muzero.config.store import CONFIG_FILE, history, is_fixed, load_config, restore_command
 
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
@@ -31,9 +24,7 @@ def compare_settings(run_dir: Path, checkpoint: "Checkpoint") -> None:
     Raises:
         ValueError: One of them cannot change during a run.
     """
-    saved = checkpoint.json("config")
-    upgrade(saved)
-    found = differences(saved, load_config(run_dir))
+    found = differences(checkpoint.json("config"), load_config(run_dir))
     if not found:
         return
     listed = "".join(f"\n  {each}" for each in found)

@@ -27,7 +27,7 @@ def test_saved_config_is_plain_and_names_no_machine(tmp_path: Path) -> None:
     config = compose(["experiment=tictactoe"], run_dir=str(tmp_path))
     path = save_config(config, tmp_path, header="muzero-train experiment=tictactoe\nsecond line")
     text = path.read_text(encoding="utf-8")
-    assert text.startswith("# muzero-train experiment=tictactoe\n# second line\nseed: 0\n")
+    assert text.startswith("# muzero-train experiment=tictactoe\n# second line\nconfig_version:")
     assert str(tmp_path) not in text
     assert "${" not in text
     assert "???" not in text

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Callable
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +12,7 @@ from muzero.config.league import league_folder
 from muzero.config.schema import Config
 from muzero.config.store import FIXED_SECTIONS, NEVER_FIXED
 from muzero.envs.interface import saved_interface
+from muzero.migration.settings import with_version
 from muzero.selfplay.league import League, Player
 from muzero.selfplay.league_folder import Card, LeagueFolder
 from muzero.selfplay.opponents import NoOpponents, Opponents
@@ -39,12 +40,11 @@ def join_league(
     name = league.player or f"{league.role}_{config.seed}"
     # The seed's branch identifies this process among those that play for one learner.
     worker, _, group = seed.spawn_key[1:] or (0, 0, 0)
-    defaults = replace(config, **{part: type(getattr(config, part))() for part in FIXED_SECTIONS})
     own_seed = np.random.SeedSequence(seed.entropy, spawn_key=(*seed.spawn_key, _BRANCH))
     return Opponents(
         num_games,
         League(Player(name, league.role), league, np.random.default_rng(own_seed)),
-        LeagueFolder(folder, name, Card(league.role, str(run), _game(config)), _game(defaults)),
+        LeagueFolder(folder, name, Card(league.role, str(run), _game(config))),
         league,
         make_searcher,
         writer=f"{worker}_{group}",
@@ -60,7 +60,7 @@ def _game(config: Config) -> dict[str, Any]:
         section, _, name = setting.partition(".")
         sections[section].pop(name, None)
     # Players exchange networks, so they need the same statistics. The rest of the description
-    # follows from the other settings, and older players have none.
+    # follows from the other settings.
     sections["env"]["interface"] = saved_interface(config.env).get("normalization")
-    game: dict[str, Any] = json.loads(json.dumps(sections))
+    game: dict[str, Any] = json.loads(json.dumps(with_version(sections)))
     return game

@@ -13,6 +13,7 @@ from typing import Any
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Part
 from muzero.config.schema import Config
+from muzero.migration.settings import with_version
 from muzero.runtime.best_episode import RECORD_PART
 from muzero.runtime.conversion import part_name
 from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, ActorManager, ManagedActor
@@ -273,7 +274,7 @@ class Saver:
                 "learner_state": snapshot.meta,
                 "acting": to_tensors(snapshot.acting),
                 "state": {**state, "version_offset": snapshot.version_offset},
-                "config": asdict(self._config),
+                "config": with_version(asdict(self._config)),
                 **evaluations.parts(),
             }
             self._checkpoints.save(step, parts, background=True, interim=self._is_interim)

@@ -1,0 +1,105 @@
+"""Migrates saved settings: `config.yaml`, the copy in a checkpoint, and a league player's card."""
+
+import copy
+import logging
+from collections.abc import Mapping
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+logger = logging.getLogger(__name__)
+
+VERSION_KEY = "config_version"
+VERSION = 1
+"""The version of the settings, interfaces and checkpoint parts that this release saves.
+
+Settings without one have version 0. Several releases saved that, so its steps test for keys.
+"""
+
+Settings = dict[str, Any]
+
+
+class NewerVersionError(ValueError):
+    """The settings were saved by a later release."""
+
+
+def with_version(settings: Mapping[str, Any]) -> Settings:
+    """Returns today's settings in the form in which they are saved."""
+    return {VERSION_KEY: VERSION, **settings}
+
+
+def version_of(saved: Mapping[str, Any], source: Path) -> int:
+    """Returns the version of the settings that were read from `source`.
+
+    Raises:
+        NewerVersionError: This release cannot read that version.
+        ValueError: It is not a valid version.
+    """
+    version = saved.get(VERSION_KEY, 0)
+    if type(version) is not int or version < 0:
+        raise ValueError(f"{VERSION_KEY} is {version!r}; it must be a number from 0 to {VERSION}")
+    if version > VERSION:
+        raise NewerVersionError(
+            f"{source} was saved by a newer release of muzero: it has {VERSION_KEY} {version}, and "
+            f"this release reads up to {VERSION}. Upgrade muzero to use it"
+        )
+    return version
+
+
+def migrate(saved: Mapping[str, Any], source: Path) -> Settings:
+    """Returns the settings that were read from `source` as today's schema has them.
+
+    Absent settings get their value from `stored_defaults.yaml` and never from the schema, so a
+    changed default changes no stored run. Removed settings and the version are dropped.
+
+    Raises:
+        ValueError: The version is unknown, or a section does not hold settings.
+    """
+    version_of(saved, source)
+    settings = {name: value for name, value in saved.items() if name != VERSION_KEY}
+    settings = _with_stored_defaults(settings)
+    _drop_removed(settings, source)
+    return settings
+
+
+@cache
+def stored_defaults() -> Mapping[str, Any]:
+    """Returns the content of `stored_defaults.yaml`, which must not be modified."""
+    text = Path(__file__).with_name("stored_defaults.yaml").read_text(encoding="utf-8")
+    table: Settings = yaml.safe_load(text)
+    return table
+
+
+def _with_stored_defaults(settings: Settings) -> Settings:
+    table = copy.deepcopy(stored_defaults())
+    filled = dict(settings)
+    for name, defaults in table.items():
+        if name == "removed" or "=" in name:
+            continue
+        if not isinstance(defaults, dict):
+            filled.setdefault(name, defaults)
+            continue
+        section = settings.get(name, {})
+        if not isinstance(section, dict):
+            raise ValueError(f"{name} is {section!r} instead of a section with settings")
+        filled[name] = defaults | table.get(f"{name}={section.get('kind')}", {}) | section
+    return filled
+
+
+def _drop_removed(settings: Settings, source: Path) -> None:
+    for name, neutral in stored_defaults()["removed"].items():
+        section, _, leaf = name.partition(".")
+        value = settings.get(section, {}).pop(leaf, neutral)
+        if value != neutral:
+            _warn_once(
+                f"{source} has {name}={value!r}, a setting that no longer exists; the run now "
+                f"behaves as with {name}={neutral!r}"
+            )
+
+
+@cache
+def _warn_once(message: str) -> None:
+    """Logs a warning once, although a command loads the same config several times."""
+    logger.warning("%s", message)
