@@ -63,12 +63,18 @@ class LocalReanalyze:
         self._config, self._schedule = config.replay, Schedule(config.reanalyze)
         self.worker = ReanalyzeWorker() if config.reanalyze.fresh_fraction > 0.0 else None
         """None if reanalyze is off."""
+        self._reanalyze = config.reanalyze
         self._samples: SampleRefresher | None = None
-        if self.worker is not None and refresher is not None:
-            self._samples = SampleRefresher(refresher, self.worker, config.reanalyze)
+        if refresher is not None:
+            self.search_with(refresher)
         self._prefetcher: Prefetcher | None = None
         if self.worker is not None and submit is not None:
             self._prefetcher = Prefetcher(replay, self.worker, config.reanalyze, submit)
+
+    def search_with(self, refresher: Refresher) -> None:
+        """Searches the sampled batches with `refresher` from now on."""
+        if self.worker is not None:
+            self._samples = SampleRefresher(refresher, self.worker, self._reanalyze)
 
     def num_due(self, played: int) -> int:
         """Returns the number of positions due for a refresh after `played` environment steps."""

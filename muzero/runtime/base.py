@@ -10,7 +10,7 @@ from typing import Self
 
 from muzero.checkpoint import CheckpointManager
 from muzero.config.schema import Config
-from muzero.config.store import CONFIG_FILE, save_changes
+from muzero.config.store import CONFIG_FILE, history, save_changes
 from muzero.host.interrupt import raise_if_interrupted
 from muzero.metrics import MetricsLogger, Row
 from muzero.metrics.progress import Progress
@@ -50,6 +50,8 @@ class Runtime(ABC):
         self._progress: Progress | None = None
         self._stop_step: int | None = None
         self._callbacks = Callbacks()
+        # A runtime that Python code built may have no saved config.
+        self._commands = history(run_dir) if (run_dir / CONFIG_FILE).is_file() else None
 
     @property
     @abstractmethod
@@ -217,16 +219,23 @@ class Runtime(ABC):
             CheckpointError: The learner is damaged or lost, or the checkpoint cannot be written.
         """
 
+    @abstractmethod
+    def _rebuild_searches(self) -> None:
+        """Makes self-play, reanalyze and gatekeeping use the revised `search.max_depth`."""
+
     def _revise_guesses(self) -> None:
         """Applies and saves the settings that follow from what self-play has refuted."""
         config = self.config
-        if not (warnings := revise(config, self.totals)):
+        depth = config.search.max_depth
+        if not (warnings := revise(config, self.totals, self._commands or ())):
             return
         self.evaluations.revision = Revision.of(config)
-        if (self.run_dir / CONFIG_FILE).is_file():  # a runtime that Python code built may have none
+        if self._commands is not None:
             save_changes(config, self.run_dir, self.learner_step)
         for warning in warnings:
             self._log(warning, logging.WARNING)
+        if config.search.max_depth != depth:
+            self._rebuild_searches()
 
     def _crossed(self, interval: int, before: int) -> bool:
         """Whether a multiple of `interval` was passed since step `before`; False if it is 0."""

@@ -72,11 +72,14 @@ class LocalCollector:
     """Collects data in this process, one chunk at a time: `begin`, then `finish`."""
 
     def __init__(self, builder: Builder) -> None:
-        self.selfplay = builder.selfplay()
-        self.refresher = builder.refresher() if builder.config.reanalyze.takes_leases else None
+        self._build(builder)
         self._work: Work | None = None
         self._timer = Stopwatch()
         self._is_midway = False  # stays True if a chunk of work fails
+
+    def _build(self, builder: Builder) -> None:
+        self.selfplay = builder.selfplay()
+        self.refresher = builder.refresher() if builder.config.reanalyze.takes_leases else None
 
     def begin(self, work: Work) -> None:
         """Starts a chunk of work. Its arrays must not change until `finish`."""
@@ -129,6 +132,13 @@ class LocalCollector:
             self.refresher.imagination.episodes.restore(meta.get("imagined_episodes", []))
         self._load(work)
         return Restored(replace(self.selfplay.totals), lost_episodes)
+
+    def rebuild(self, config: Config, work: Work) -> Restored:
+        """Continues with other settings, exactly as a run that is resumed with them would."""
+        arrays, meta = self.state()
+        self.close()
+        self._build(Builder.of(config))
+        return self.restore(arrays, meta, work)
 
     def close(self) -> None:
         """Closes the environments."""
@@ -186,6 +196,10 @@ class ProcessCollector:
     def restore(self, arrays: Arrays, meta: dict[str, Any], work: Work) -> Restored:
         """Restores the result of `state` and loads the weights of `work`."""
         return self.child.ask("restore", arrays, meta, work)
+
+    def rebuild(self, config: Config, work: Work) -> Restored:
+        """Continues with other settings, and loads the weights of `work`."""
+        return self.child.ask("rebuild", config, work)
 
     def close(self) -> None:
         """Stops the child process."""

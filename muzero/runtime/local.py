@@ -35,7 +35,7 @@ from muzero.runtime.replicas import make_replicas
 from muzero.runtime.report import Reporter
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
 from muzero.runtime.update_guard import UpdateGuard
-from muzero.selfplay import Totals
+from muzero.selfplay import BEGUN_ANEW, Totals
 from muzero.weights import WeightStore, copy_state, to_arrays
 from reanalyze import Lease, Refresher
 from reanalyze.local import LocalReanalyze
@@ -107,14 +107,8 @@ class LocalRuntime(Runtime):
         )
         held.callback(self.collector.close)
         self.timer = Stopwatch()
-        refresher: Refresher | None = None
-        submit = None
-        if self.reanalyze_process is not None:
-            submit = self.reanalyze_process.submit
-        elif config.reanalyze.searches_samples:
-            searcher = builder.refresher()
-            assert isinstance(searcher, Refresher)
-            refresher = searcher
+        refresher = self._sample_refresher(builder)
+        submit = None if self.reanalyze_process is None else self.reanalyze_process.submit
         self.refreshing = LocalReanalyze(
             config, self.replay, self.learner, self.timer, refresher=refresher, submit=submit
         )
@@ -147,6 +141,27 @@ class LocalRuntime(Runtime):
             metrics=self.metrics,
         )
         self.reporter: Reporter = Reporter(self._components, self.timer)
+
+    def _sample_refresher(self, builder: Builder) -> Refresher | None:
+        """Returns the search of sampled batches, if that runs in this process."""
+        if self.reanalyze_process is not None or not self.config.reanalyze.searches_samples:
+            return None
+        refresher = builder.refresher()
+        assert isinstance(refresher, Refresher)
+        return refresher
+
+    def _rebuild_searches(self) -> None:
+        work = Work(self.learner_step, self.acting_version, self.acting_weights(), None)
+        if reason := self.collector.rebuild(self.config, work).lost_episodes:
+            self._log(BEGUN_ANEW % ("self-play", reason), logging.WARNING)
+
+        builder = Builder.of(self.config)
+        if self.reanalyze_process is not None:
+            self.reanalyze_process.restart()
+        if (refresher := self._sample_refresher(builder)) is not None:
+            self.refreshing.search_with(refresher)
+        if self._gatekeeper is not None:
+            self._gatekeeper = Gatekeeper(builder)
 
     def _load_recorded_data(self, builder: Builder) -> None:
         """Fills the empty replay buffer from `data.paths`."""

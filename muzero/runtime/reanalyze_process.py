@@ -41,6 +41,11 @@ class ReanalyzeProcess:
             self._newest = version, self._target_weights()
         return self._sender.submit(self._search, request, *self._newest)
 
+    def restart(self) -> None:
+        """Finishes the submitted requests, then starts a process with the current config."""
+        self._sender.submit(lambda: self.child.close()).result()
+        self.child, self._loaded = self._start(), None
+
     def close(self) -> None:
         """Stops the process and cancels the remaining requests."""
         self._is_closed = True

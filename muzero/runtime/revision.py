@@ -1,5 +1,6 @@
 """Withdraws the guesses of the random-policy probe that self-play has contradicted."""
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from muzero.config.schema import Config
@@ -9,41 +10,72 @@ from muzero.selfplay.tally import Totals
 
 
 class Revision(NamedTuple):
-    """The settings of evaluation that `revise` may have changed."""
+    """The search settings that `revise` may have changed, for the run's other processes."""
 
     revisit_cost: float | None
     graph_simulations: int
+    max_depth: int | None
 
     @classmethod
     def of(cls, config: Config) -> "Revision":
         """Returns their current values."""
-        return cls(config.search.revisit_cost, config.evaluation.graph_simulations)
+        search = config.search
+        return cls(search.revisit_cost, config.evaluation.graph_simulations, search.max_depth)
+
+    def apply(self, config: Config) -> None:
+        """Writes these values into `config`."""
+        config.search.revisit_cost = self.revisit_cost
+        config.evaluation.graph_simulations = self.graph_simulations
+        config.search.max_depth = self.max_depth
 
 
-def revise(config: Config, totals: Totals) -> list[str]:
-    """Changes `config` in place, and returns a warning for each guess that it has withdrawn."""
+def revise(config: Config, totals: Totals, commands: Sequence[str]) -> list[str]:
+    """Changes `config` in place, and returns a warning for each guess that it has withdrawn.
+
+    Args:
+        commands: The `history` of the run, which shows what the user has set explicitly.
+    """
     warnings = []
     if totals.contradictions >= MIN_CONTRADICTIONS:
         roles = saved_interface(config.env).get(NO_CHANCE)
         if roles is not None:
-            warnings.append(_allow_chance(config, roles))
+            warnings.append(_allow_chance(config, roles, commands))
     if totals.useful_loops and config.search.idle_reward is not None:
         warnings.append(_allow_loops(config))
     return warnings
 
 
-def _allow_chance(config: Config, roles: list[str]) -> str:
+def _allow_chance(config: Config, roles: list[str], commands: Sequence[str]) -> str:
     config.env.interface = with_interface(config.env, **{NO_CHANCE: None}).interface
     for role in roles:
         getattr(config, role).graph_simulations = 0
-    consequence = "The model cannot predict that: for chance, start again with env.stochastic=true"
-    if roles:
+
+    remedy = "start again with env.stochastic=true"
+    if roles:  # the models that plan also allow for chance
         consequence = "From now on, the agent uses the tree search instead of fixed plans"
+    elif _has_explicit_depth(config, commands):
+        consequence = (
+            "The model cannot predict that, but the search keeps the depth that you set. Resume "
+            f"with search.max_depth=1, or for chance, {remedy}"
+        )
+    else:
+        config.search.max_depth = 1
+        consequence = (
+            "The model cannot predict that, so from now on the search looks only one move ahead "
+            f"(search.max_depth=1). For a deeper search with chance, {remedy}"
+        )
     return (
         f"{config.env.name}: in self-play, an action had different outcomes at the same "
         "observation, so the task has chance or hidden state that random play did not show. "
         f"{consequence}. If state is hidden, add it to the observation"
     )
+
+
+def _has_explicit_depth(config: Config, commands: Sequence[str]) -> bool:
+    # A new run may choose the length of the unroll. The search for play cannot limit its depth.
+    is_default = config.search.max_depth in (None, config.learner.num_unroll_steps)
+    is_named = any("search.max_depth" in command for command in commands)
+    return is_named or not is_default or bool(config.evaluation.play_leaves)
 
 
 def _allow_loops(config: Config) -> str:

@@ -183,6 +183,7 @@ def test_an_explicit_graph_search_is_kept(monkeypatch, tmp_path):
 
 
 @pytest.mark.medium
-def test_a_latent_model_without_chance_codes_gets_a_warning(monkeypatch, tmp_path, caplog):
-    train_with_slips(monkeypatch, tmp_path / "run", "algorithm=latent")
+def test_a_latent_model_without_chance_codes_searches_one_move(monkeypatch, tmp_path, caplog):
+    run = train_with_slips(monkeypatch, tmp_path / "run", "algorithm=latent")
     assert "start again with env.stochastic=true" in caplog.text
+    assert load_config(run.folder).search.max_depth == 1

@@ -16,6 +16,7 @@ from muzero.runtime.periodic_evaluation.gatekeeping import (
     Verdict,
     described,
 )
+from muzero.runtime.revision import Revision
 from muzero.weights import Arrays, to_arrays, to_tensors
 
 _MATCH_SECONDS = 3600.0  # generous, because a match competes with all other roles for the CPU
@@ -47,6 +48,8 @@ class FleetGatekeeping:
         self._is_asking = False
         self._given: tuple[int, int] | None = None  # incarnation of the store, version
         self._has_given = False
+        self.revision: Revision | None = None
+        """Set if the run has limited the depth of its searches since it started."""
 
     @property
     def is_open(self) -> bool:
@@ -113,7 +116,7 @@ class FleetGatekeeping:
             self._has_given = True
 
     async def _judge(self, gatekeeper: ManagedActor, match: Match) -> None:
-        judged = gatekeeper.handle.judge.remote(*match.candidate, *match.in_use)
+        judged = gatekeeper.handle.judge.remote(*match.candidate, *match.in_use, self.revision)
         try:
             verdict: Verdict = await self._actors.ask(
                 gatekeeper, "judge a candidate", judged, seconds=_MATCH_SECONDS

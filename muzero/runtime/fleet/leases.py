@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from muzero.runtime.fleet.messages import ServerAddress, ShardAddress
+from muzero.runtime.revision import Revision
 from muzero.selfplay import Totals
 
 
@@ -29,6 +30,8 @@ class Lease:
     """The weight store's actor handle."""
     servers: Sequence[ServerAddress] = ()
     """The running inference servers."""
+    revision: Revision | None = None
+    """Set if the run has limited the depth of its searches since it started."""
 
 
 @dataclass(slots=True, kw_only=True)

@@ -15,6 +15,7 @@ from muzero.runtime.fleet.actors import Actor
 from muzero.runtime.fleet.process import prepare_process
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match, Verdict
 from muzero.runtime.periodic_evaluation.worker import Evaluated, EvaluationWorker, Task
+from muzero.runtime.revision import Revision
 from muzero.weights import Arrays, to_tensors
 
 
@@ -47,9 +48,17 @@ class GatekeeperActor(Actor):
         self._config = config
 
     def judge(
-        self, version: int, weights: Arrays, version_in_use: int, weights_in_use: Arrays
+        self,
+        version: int,
+        weights: Arrays,
+        version_in_use: int,
+        weights_in_use: Arrays,
+        revision: Revision | None,
     ) -> Verdict:
         """Plays a match between the candidate and the weights in use."""
+        if revision is not None and revision != Revision.of(self._config):
+            revision.apply(self._config)
+            vars(self).pop("_gatekeeper", None)
         candidate = Candidate(version, to_tensors(weights))
         in_use = Candidate(version_in_use, to_tensors(weights_in_use))
         return self._gatekeeper.judge(Match(candidate, in_use))

@@ -3,6 +3,7 @@
 import time
 import uuid
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -34,6 +35,7 @@ from muzero.runtime.fleet.scaling import Scaling
 from muzero.runtime.fleet.scheduler import LEASES_AHEAD, Scheduler
 from muzero.runtime.fleet.tasks import ActorLost, begin
 from muzero.runtime.memory import replay_bytes
+from muzero.runtime.revision import Revision
 from muzero.runtime.signals import GracefulStop
 from muzero.selfplay import Totals
 from muzero.selfplay.no_reward import NoRewardCheck
@@ -76,6 +78,7 @@ class FleetRuntime(Runtime):
         self._sampled = 0  # by the learner's current incarnation, as last reported
         self._sampled_before = 0  # before that incarnation started
         self._is_blocked = False  # whether the limiter left a worker idle in this iteration
+        self._revision: Revision | None = None
         builder = Builder.of(config)
         share_registration(config.env)
         weights = sum(p.numel() * 4 for p in builder.network().parameters())
@@ -259,7 +262,7 @@ class FleetRuntime(Runtime):
                     may_play=may_play,
                 )
                 if lease is not None:
-                    begin(self._run_lease(lease, actor))
+                    begin(self._run_lease(replace(lease, revision=self._revision), actor))
                 elif may_play:
                     self._is_blocked = True
                     return
@@ -282,6 +285,9 @@ class FleetRuntime(Runtime):
         actor.has_finished[lease.kind] = True
         self.scheduler.done(report, time.monotonic())
         self._reporter.note_lease(report)
+
+    def _rebuild_searches(self) -> None:
+        self._revision = self.gatekeeping.revision = Revision.of(self.config)
 
     def _note_status(self, status: LearnerStatus) -> None:
         sampled, self._sampled = status.sampled - self._sampled, status.sampled

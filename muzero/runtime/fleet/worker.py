@@ -33,13 +33,13 @@ from muzero.runtime.fleet.messages import (
     StoreLost,
 )
 from muzero.runtime.fleet.models import OwnModels
-from muzero.selfplay import SelfPlay, Totals
+from muzero.runtime.revision import Revision
+from muzero.selfplay import BEGUN_ANEW, SelfPlay, Totals
 from muzero.selfplay.seats import SeatPlay
 from muzero.weights import Arrays, to_tensors
-from reanalyze import Refreshed, Refresher
+from reanalyze import Refreshed
 from reanalyze.batch_queue import Assignment
 from reanalyze.batches import search_request
-from reanalyze.single_player import PoolRefresher
 
 logger = logging.getLogger(__name__)
 
@@ -103,26 +103,42 @@ class SearchWorker:
         self._builder = builder = Builder.of(config)
         self._config, self._calls, self._models = config, calls, models
         self.index, self.incarnation = index, incarnation
-        self._groups = [
-            builder.selfplay(
-                num_games=num_games,
-                model=model,
-                seed=role_seed(config, Role.WORKER, index, incarnation, group),
-            )
-            for group, (num_games, model) in enumerate(models.groups(builder))
-        ]
+        self._group_models = models.groups(builder)
+        self._refreshing_model = models.refreshing(builder)
+        self._build()
         self._threads = ThreadPoolExecutor(len(self._groups), thread_name_prefix="games")
-        self._refresher: Refresher | PoolRefresher | None = builder.refresher(
-            models.refreshing(builder)
-        )
         self.store: Any = None
         """The weight store of the current lease."""
         self._weights: tuple[int, Arrays] | None = None
-        self._target_version: int | None = None
         self._sequence = 0
         self._unsent: deque[tuple[int, Stamp, SegmentBlock]] = deque()
         self._process = psutil.Process()
         self._split: dict[str, float] = {}
+
+    def _build(self) -> None:
+        """Creates self-play and reanalyze, whose own networks have yet to load weights."""
+        self._groups = [
+            self._builder.selfplay(
+                num_games=num_games,
+                model=model,
+                seed=role_seed(self._config, Role.WORKER, self.index, self.incarnation, group),
+            )
+            for group, (num_games, model) in enumerate(self._group_models)
+        ]
+        self._refresher = self._builder.refresher(self._refreshing_model)
+        self._target_version: int | None = None
+
+    def _revise(self, revision: Revision | None) -> None:
+        """Continues the episodes with the revised settings, if they are new to this worker."""
+        if revision is None or revision == Revision.of(self._builder.config):
+            return
+        revision.apply(self._builder.config)
+        arrays, meta = self.state()
+        for group in self._groups:
+            group.env.close()
+        self._build()
+        if reason := self.restore(arrays, meta):
+            logger.warning(BEGUN_ANEW, f"search worker {self.index}", reason)
 
     def work(self, lease: Lease) -> LeaseReport:
         """Processes a lease.
@@ -136,6 +152,7 @@ class SearchWorker:
         report = LeaseReport(lease=lease)
         self.store = lease.store
         try:
+            self._revise(lease.revision)
             if lease.kind == SELFPLAY:
                 self._pull(lease)
                 with deferred_warnings() as report.warnings:

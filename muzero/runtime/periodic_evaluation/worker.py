@@ -104,8 +104,9 @@ class EvaluationWorker:
     def _evaluate(self, task: Task) -> Evaluated:
         if task.revision is not None and task.revision != self._revision:
             self._revision = task.revision
-            self._builder.config.search.revisit_cost = task.revision.revisit_cost
-            self._builder.config.evaluation.graph_simulations = task.revision.graph_simulations
+            task.revision.apply(self._builder.config)
+            vars(self).pop("_judge", None)
+            vars(self).pop("_pictures", None)
             self._evaluator = RunEvaluator(with_short_plans(self._builder))
         weights = to_tensors(task.weights)
         try:
