@@ -205,6 +205,5 @@ class ReanalyzeWorker:
         """Restore the result of `state`."""
         self.totals = _Totals(**state["totals"])
         self._age, self._value_change, self._policy_change, *batches = state["sums"]
+        self._batches, self._policy_batches = batches
         self._queued = _Queued(**state["queued"]) if "queued" in state else None
-        # Older checkpoints have one count.
-        self._batches, self._policy_batches = batches[0], batches[-1]

@@ -23,6 +23,7 @@ from muzero.checkpoint.parts import (
     read_array,
     read_bytes,
 )
+from muzero.migration.parts import migrate_part
 from muzero.migration.settings import migrate, version_of
 
 _REPLAY_DATA = re.compile(r"replay(_\d+)?|reanalyze_queue(_state)?")
@@ -124,12 +125,13 @@ class Checkpoint:
             return self._changed(name)
         files = [file for file in self._files(name, ARRAYS) if only in (None, file.array)]
         try:
-            return {
+            arrays = {
                 str(file.array): read_array(self.path / file.path, file.digest, file.raw_bytes)
                 for file in files
             }
         except (DamagedFileError, OSError) as error:
             raise CheckpointError(f"checkpoint {self.path}: {error}") from error
+        return self._migrated(name, arrays)
 
     def tensors(self, name: str) -> dict[str, torch.Tensor]:
         """Reads a part that consists of tensors, onto the CPU."""
@@ -157,16 +159,17 @@ class Checkpoint:
         """Returns a part as this release would have saved it."""
         if _SETTINGS not in self._manifest.parts:  # an exported agent has only weights
             return part
-        source = self.path / f"{_SETTINGS}.json"
+        version, settings = self._settings
         if name == _SETTINGS:
-            return migrate(part, source)
-        version_of(self._saved_settings, source)
-        return part
+            return copy.deepcopy(settings)
+        return migrate_part(name, part, version, settings, self.path)
 
     @cached_property
-    def _saved_settings(self) -> dict[str, Any]:
-        settings: dict[str, Any] = json.loads(self._content(_SETTINGS, JSON) or "{}")
-        return settings
+    def _settings(self) -> tuple[int, dict[str, Any]]:
+        """The version of the saved settings, and those settings after their migration."""
+        source = self.path / f"{_SETTINGS}.json"
+        saved = json.loads(self._content(_SETTINGS, JSON) or "{}")
+        return version_of(saved, source), migrate(saved, source)
 
     def _changed(self, name: str) -> dict[str, Any]:
         part = self._changes[name]

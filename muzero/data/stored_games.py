@@ -17,7 +17,7 @@ from muzero.data.accounting import Cause, Change, InvalidRecord
 from muzero.data.episode import Episode, imitation_targets
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import saved_interface
-from muzero.replay.episode import COLUMNS, UNKNOWN, Segment, with_newer_columns
+from muzero.replay.episode import COLUMNS, UNKNOWN, Segment
 from muzero.replay.policies import PolicyFormat
 from muzero.replay.segments import head_length
 
@@ -103,7 +103,7 @@ def _saved_buffers(path: Path) -> list[Arrays]:
                 f"{path} has no stored games: it is an exported agent, or was trained with "
                 "replay.save_with_checkpoint=false. To start from its weights, use init_from="
             )
-        return [with_newer_columns(checkpoint.arrays(name)) for name in names]
+        return [checkpoint.arrays(name) for name in names]
     except CheckpointError as error:
         raise ValueError(str(error)) from error
 

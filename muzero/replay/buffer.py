@@ -514,8 +514,7 @@ class ReplayBuffer:
         Raises:
             ValueError: If the saved buffer is incompatible. This buffer must not be used then.
         """
-        # Older checkpoints lack the counters that were added later.
-        self._counts = {name: int(meta["counts"].get(name, 0)) for name in _COUNTERS}
+        self._counts = {name: int(meta["counts"][name]) for name in _COUNTERS}
         if arrays is not None:
             if self._head > meta["head"]:
                 raise ValueError(

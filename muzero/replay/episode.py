@@ -85,18 +85,3 @@ SCALARS = ("first", "count", "starts_episode")
 """Fields with one value per segment."""
 COLUMNS = tuple(column.name for column in fields(Segment) if column.name not in SCALARS)
 """Fields with one entry per position."""
-
-
-def with_newer_columns(arrays: dict[str, npt.NDArray[Any]]) -> dict[str, npt.NDArray[Any]]:
-    """Add the columns that older checkpoints lack.
-
-    In those runs, every non-zero policy was a target, and actions count as sampled from it.
-    """
-    policy, found = arrays.get("policy"), dict(arrays)
-    if policy is not None and "has_policy" not in arrays:
-        found["has_policy"] = np.asarray(policy.any(axis=-1))
-    if policy is not None and "behaviour" not in arrays:
-        found["behaviour"] = np.full(policy.shape[:-1], AS_POLICY, np.float32)
-    if policy is not None and "info" not in arrays:
-        found["info"] = np.zeros((*policy.shape[:-1], 0), np.float32)
-    return found

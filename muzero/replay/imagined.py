@@ -16,8 +16,6 @@ Records = npt.NDArray[np.void]
 
 BATCHES_KEPT = 80
 """The pool holds the positions of this many batches. Older targets come from older weights."""
-_FIRST_FIELDS = ("state", "legal", "policy", "value", "weight")
-"""The fields of a checkpoint that does not list them."""
 
 
 def imagined_dtype(entities: Layout, num_actions: int) -> np.dtype[np.void]:
@@ -109,7 +107,7 @@ class ImaginedPool:
     def restore(self, saved: npt.NDArray[np.uint8], meta: dict[str, Any]) -> None:
         """Restores the result of `state`, also into a pool of another size."""
         dtype = self._records.dtype
-        names = meta.get("imagined_fields", _FIRST_FIELDS)
+        names = meta["imagined_fields"]
         saved_dtype = np.dtype([(name, dtype[name]) for name in names], align=True)
         stored = np.ascontiguousarray(saved).view(saved_dtype)
         records = np.zeros(len(stored), dtype)
@@ -119,5 +117,5 @@ class ImaginedPool:
         num_added = meta["num_imagined"]
         self._num_added = num_added - len(records) if len(records) == len(self._records) else 0
         self.add(np.roll(records, -num_added))
-        self.trust = meta.get("imagined_trust", 0.0)
-        self._credit = meta.get("imagined_credit", 0.0)
+        self.trust = meta["imagined_trust"]
+        self._credit = meta["imagined_credit"]

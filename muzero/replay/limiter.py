@@ -228,11 +228,10 @@ class RateLimiter:
     def restore(self, state: dict[str, Any]) -> None:
         """Restore the result of `state`. This limiter's settings apply to future inserts."""
         self.inserts, self.samples = int(state["inserts"]), int(state["samples"])
-        # Older checkpoints lack these values and the settings they were saved with.
-        self._unowed_inserts = int(state.get("unowed_inserts", 0))
-        self._credit = float(state.get("credit", 0.0))
-        ratio = float(state.get("samples_per_insert", self.samples_per_insert))
-        min_size = int(state.get("min_size", self.min_size))
+        self._unowed_inserts = int(state["unowed_inserts"])
+        self._credit = float(state["credit"])
+        ratio = float(state["samples_per_insert"])
+        min_size = int(state["min_size"])
         has_changed = (ratio, min_size) != (self.samples_per_insert, self.min_size)
         if has_changed and self.inserts >= min_size:
             # Applying the new ratio to all past inserts would block one side until the other caught

@@ -15,7 +15,6 @@ from muzero.replay.episode import (
     TURN_SAME,
     TURN_TERMINAL,
     Segment,
-    with_newer_columns,
 )
 from muzero.replay.policies import PolicyFormat
 
@@ -189,7 +188,6 @@ class Recorder:
         Raises:
             ValueError: If the state holds more positions of an episode than this recorder can.
         """
-        arrays = with_newer_columns(arrays)
         length, start = arrays["recorder_length"], arrays["recorder_start"]
         held, most = int((length - start).max(initial=0)), self.segment_length + self.tail - 1
         if held > most:

@@ -175,7 +175,7 @@ class SeatRecorder:
             column[:end] = arrays[name]
         self._open[:], self._end = arrays["open"], end
         for name, array in self._rounds().items():
-            array[:] = arrays.get(name, array)  # older checkpoints have no seat that waits
+            array[:] = arrays[name]
 
     def _rounds(self) -> dict[str, npt.NDArray[Any]]:
         return {"weights": self._weights, "has_left": self._has_left, "has_moved": self._has_moved}

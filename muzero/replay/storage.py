@@ -16,7 +16,7 @@ import numpy.typing as npt
 
 from mcts.jit import compiled
 from muzero.envs.base import EnvSpec
-from muzero.replay.episode import AS_POLICY, UNKNOWN, Segment, with_newer_columns
+from muzero.replay.episode import AS_POLICY, UNKNOWN, Segment
 from muzero.replay.frames import FrameFormat, FrameStacks
 from muzero.replay.policies import PolicyFormat
 from muzero.replay.targets import Moves, Positions
@@ -399,15 +399,11 @@ class Storage:
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]], meta: dict[str, Any]) -> None:
         """Restore the result of `state`. Raise ValueError if it does not match this storage."""
-        if "behaviour" not in arrays and "reward" in arrays:  # reanalyze may have replaced policies
-            arrays = {**arrays, "behaviour": np.full_like(arrays["reward"], UNKNOWN)}
-        arrays = with_newer_columns(arrays)
-        if "move_value" not in arrays and "root_value" in arrays:  # checkpoint predates Retrace
-            arrays = {**arrays, "move_value": arrays["root_value"]}
         if "policy" in arrays and not self._actions.is_row:
             saved_format = PolicyFormat(self.num_actions, meta.get("max_policy_actions"))
             if saved_format.width != self.policies.width:
-                arrays["policy"] = self.policies.pack(saved_format.unpack(arrays["policy"]))
+                policy = self.policies.pack(saved_format.unpack(arrays["policy"]))
+                arrays = arrays | {"policy": policy}
         high_water = len(arrays["generation"]) if "generation" in arrays else 0
         for name, column in self.columns.items():
             saved = arrays.get(name)

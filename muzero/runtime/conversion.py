@@ -76,8 +76,8 @@ def _to_fleet(checkpoint: Checkpoint, state: Json) -> Checkpoint:
     }
     if record := _record(checkpoint):  # a worker with central inference restores no single group
         changes[RECORD_PART] = {"groups": [{"best_episode": record}]}
-    if gate := state.get("gatekeeper"):
-        in_use = {"version": state["weights_version"], "is_due": state.get("judges", False)}
+    if gate := state["gatekeeper"]:
+        in_use = {"version": state["weights_version"], "is_due": state["judges"]}
         changes["gatekeeping"] = gate | in_use
     return checkpoint.with_parts(changes)
 

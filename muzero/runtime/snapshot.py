@@ -128,8 +128,8 @@ def restore(run: LocalComponents, checkpoint: Checkpoint) -> Totals:
     if run.augmenter is not None and state["augmenter"] is not None:
         run.augmenter.restore(state["augmenter"])
     if run.candidates is not None:
-        gate = {"version": version, "is_due": state.get("judges", False)}
-        counted = state.get("gatekeeper") or {"accepted": 0, "rejected": 0}
+        gate = {"version": version, "is_due": state["judges"]}
+        counted = state["gatekeeper"] or {"accepted": 0, "rejected": 0}
         run.candidates.restore(gate | counted, checkpoint.tensors("weights"))
     run.evaluations.restore(state, checkpoint)
     return restored.totals

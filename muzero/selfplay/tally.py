@@ -91,5 +91,3 @@ class Tally:
     def restore(self, state: dict[str, float]) -> None:
         """Restore the result of `state`."""
         self._sums = defaultdict(float, state)
-        if "full_searches" not in state:  # older checkpoints had only full searches
-            self._sums["full_searches"] = self._sums["searches"]

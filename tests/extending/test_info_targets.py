@@ -15,8 +15,8 @@ from muzero.config.environments import GymConfig
 from muzero.envs.check import check_env
 from muzero.envs.registry import describe_env, make_env
 from muzero.learner import AuxiliaryLoss
+from muzero.migration.parts import segment_columns
 from muzero.network import EncoderNetwork
-from muzero.replay.episode import with_newer_columns
 from muzero.replay.segment_block import SegmentBlock
 from muzero.runtime.players import open_checkpoint
 from tests.extending.networks import IN_PROCESS
@@ -169,5 +169,5 @@ def test_insert_log_from_before_info_targets_is_readable():
         segment = image_segment(env.spec, np.random.default_rng(0), 4)
     arrays = SegmentBlock.of([segment]).arrays
     del arrays["info"]
-    (restored,) = SegmentBlock(with_newer_columns(arrays)).segments()
+    (restored,) = SegmentBlock(segment_columns(arrays)).segments()
     assert restored.info.shape == (4, 0)

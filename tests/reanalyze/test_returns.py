@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 import torch
 
+from muzero.migration.parts import replay_state
 from muzero.replay.imagined import ImaginedPool, imagined_dtype
 from reanalyze import ReanalyzeWorker
 from tests.grids.test_parts import GRID
@@ -118,7 +119,8 @@ def test_pool_of_a_release_without_returns_is_restored():
     saved = np.ones(3, np.dtype([*former, ("weight", "f4")], align=True))
     saved["value"] = 1, 2, 3
     pool = ImaginedPool(imagined_dtype(GRID, 2), 1, 1)
-    pool.restore(saved.view(np.uint8), {"num_imagined": 3})
+    meta = {"num_imagined": 3, "counts": {}, "limiter": {}}
+    pool.restore(saved.view(np.uint8), replay_state(meta, {"samples_per_insert": 1, "min_size": 1}))
     records = pool.sample(50, np.random.default_rng(0))
     assert set(records["value"].ravel()) == {1, 2, 3}
     assert records["state"].all() and not records["is_real"].any() and pool.imagines_next()

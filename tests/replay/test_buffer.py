@@ -5,6 +5,7 @@ from hypothesis import strategies as st
 
 from muzero.config.replay import TargetsConfig
 from muzero.envs.base import EnvSpec
+from muzero.migration.parts import replay_columns
 from muzero.replay import ReplayBuffer, Segment
 from muzero.replay.refresh import oldest_targets
 from tests.oracles.games import Game, make_buffer, n_step, segment_of, spec_of, stacked_frames
@@ -208,7 +209,7 @@ def test_checkpoint_without_has_policy_restores_all_policy_targets() -> None:
     arrays, meta = saved.state()
     old = {name: array.copy() for name, array in arrays.items() if name != "has_policy"}
     buffer = make_buffer(capacity=20)
-    buffer.restore(old, meta)
+    buffer.restore(replay_columns(old), meta)
     restored, _ = buffer.state()
     np.testing.assert_array_equal(restored["has_policy"], arrays["has_policy"])
     assert restored["has_policy"].tolist() == [True] * 5 + [False]
@@ -376,7 +377,7 @@ def test_vtrace_downweights_actions_that_reanalyzed_policies_avoid() -> None:
     arrays, meta = buffer.state()
     arrays = {name: array.copy() for name, array in arrays.items() if name != "behaviour"}
     restored = make_buffer(targets=targets, K=1)
-    restored.restore(arrays, meta)
+    restored.restore(replay_columns(arrays), meta)
     batch = restored.sample(32)
     assert batch.value[np.argmin(batch.slot), 0] == pytest.approx(1.0)
 
@@ -418,7 +419,7 @@ def test_retrace_uses_the_action_value_as_baseline() -> None:
     assert value_of_the_start(restored) == value_of_the_start(buffer)
     arrays, meta = buffer.state()
     arrays = {name: array.copy() for name, array in arrays.items() if name != "move_value"}
-    restored.restore(arrays, meta)  # a checkpoint that predates Retrace
+    restored.restore(replay_columns(arrays), meta)  # a checkpoint that predates Retrace
     assert value_of_the_start(restored) == pytest.approx(0.25 + 0.5 * 0.75)
 
 

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
 from muzero.config.replay import ReplayConfig, TargetsConfig
+from muzero.migration.parts import replay_state
 from muzero.replay import RateLimiter, ReplayBuffer
 from muzero.replay.retirement import Retirement
 from tests.oracles.games import Game, segment_of, spec_of
@@ -308,7 +309,7 @@ def test_checkpoint_without_retirement_counters_is_restored() -> None:
         del meta["counts"][name]
     del meta["limiter"]["unowed_inserts"]
     fresh = make_buffer()
-    fresh.restore(arrays, meta)
+    fresh.restore(arrays, replay_state(meta, meta["limiter"]))
     assert fresh.statistics() | {"replay/sample_wait_seconds": 0} == buffer.statistics() | {
         "replay/sample_wait_seconds": 0
     }

@@ -18,7 +18,7 @@ import numpy as np
 from safetensors import SafetensorError
 from safetensors.numpy import load, save
 
-from muzero.replay.episode import with_newer_columns
+from muzero.migration.parts import segment_columns
 from muzero.replay.segment_block import SegmentBlock
 
 logger = logging.getLogger(__name__)
@@ -127,7 +127,7 @@ def _read_file(path: Path) -> Iterator[tuple[Stamp, SegmentBlock]]:
             except (SafetensorError, KeyError, TypeError, ValueError) as error:
                 logger.warning("%s holds a record that cannot be read: %r", path, error)
                 return
-            yield stamp, SegmentBlock(with_newer_columns(arrays))
+            yield stamp, SegmentBlock(segment_columns(arrays))
 
 
 def _path(folder: Path, cut: int) -> Path:

@@ -165,18 +165,11 @@ class Evaluations:
     def restore(self, state: Mapping[str, Any], checkpoint: Checkpoint) -> None:
         """Restores `state` and restarts the pending evaluations from their saved weights."""
         self.newest_step, self.newest = state["evaluated_step"], state["evaluation"]
-        # Older fleet checkpoints call it `best`, and still older ones lack it.
-        self.best = state.get("best_objective", state.get("best"))
+        self.best = state["best_objective"]
         if (ELO in self.newest) != self._config.elo and len(self.newest) > 1:
             self.best = None  # the resumed run has another measure
         self._rated.restore(checkpoint)
-        due = state.get("evaluations_due")
-        if due is None:
-            # Older fleet checkpoints lack the result of their own weights, which may be marked
-            # best.
-            best = self._checkpoints.best_step
-            due = [] if best is None or best <= self.newest_step else [best]
-        for step in due:
+        for step in state["evaluations_due"]:
             try:
                 saved = checkpoint if step == checkpoint.step else self._checkpoints.load(step)
                 self.begin(step, to_arrays(saved.tensors("acting")))

@@ -9,6 +9,7 @@ import pytest
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.schema import LoggerConfig
 from muzero.metrics import MetricsLogger
+from muzero.migration.parts import migrate_part
 from muzero.runtime.best_episode import best_episode
 from muzero.runtime.fleet.actor_manager import (
     EVALUATOR,
@@ -200,6 +201,8 @@ def test_resume_remembers_the_best_evaluation(tmp_path, ends):
     if ends == "saved by an older version":
         state = checkpoint.json("state")
         del state["saver"]["evaluations_due"]
+        state["leasing"] = {"limiter": {}}
+        state = migrate_part("state", state, 0, checkpoint.json("config"), checkpoint.path)
         checkpoint = SimpleNamespace(
             step=10, json=lambda _: state, tensors=checkpoint.tensors, parts=checkpoint.parts
         )
