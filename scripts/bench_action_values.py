@@ -13,7 +13,7 @@ from statistics import median
 
 from bench_learner import Loop, filled_replay, make_builder, seconds_of
 
-from muzero.config.compose import compose
+from muzero.config.compose import Composer
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.train.resolve.fit.action_values import IMAGINATION_INTERVAL
 from muzero.train.resolve.order import adapt
@@ -30,7 +30,7 @@ PIXELS = ("env=atari", "env.game=pong", "replay.capacity=10000")
 def make_loop(*settings: str) -> Loop:
     """Returns a learner on a filled replay buffer."""
     command = ["algorithm=action_values", "runtime.device=cpu", *settings]
-    builder = make_builder(adapt(compose(command), command, lambda more: compose(more + command)))
+    builder = make_builder(adapt(Composer(command)))
     loop = Loop(builder.learner(), filled_replay(builder), None)
     loop.step()  # the first step checks the gradients, or loads the kernels
     return loop

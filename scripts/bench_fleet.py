@@ -19,7 +19,7 @@ from simulator.fleet import Costs, SimulatedFleet
 from simulator.work import NumberedWork, RealWork
 
 import muzero
-from muzero.config.compose import compose_unchecked
+from muzero.config.compose import Composer
 from muzero.config.schema import Config, GatekeepingConfig
 from muzero.config.store import load_config
 from muzero.config.validate import check
@@ -61,9 +61,7 @@ BUSY = 0.8
 def resolved(*words: str) -> Config:
     """Returns the config of a new run."""
     resolver = Resolver()
-    config = resolver.adapt(
-        compose_unchecked(words), words, lambda more: compose_unchecked([*more, *words])
-    )
+    config = resolver.adapt(Composer(words))
     check(config)
     return resolver.complete(config)
 

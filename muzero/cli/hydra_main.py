@@ -13,6 +13,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import hydra
+from hydra._internal.hydra import Hydra
 from hydra.core.hydra_config import HydraConfig
 from hydra.types import RunMode
 from omegaconf import DictConfig, OmegaConf
@@ -20,6 +21,7 @@ from omegaconf import DictConfig, OmegaConf
 from muzero.cli.command import fail, reporting_errors, shows_traceback
 from muzero.cli.sweep import Sweep
 from muzero.config.checks.effect import warnings
+from muzero.config.compose import Composer
 from muzero.config.networks import MLPConfig
 from muzero.config.overrides import (
     check_backbone,
@@ -38,7 +40,6 @@ from muzero.config.store import (
     parse_override,
     plain_settings,
     save_config,
-    to_config,
 )
 from muzero.config.validate import check
 from muzero.host.closed_output import ignoring_closed_output
@@ -53,6 +54,17 @@ from muzero.storage.runs import run_exists, run_folder
 logger = logging.getLogger(__name__)
 
 _SHOWING = ("--cfg", "-c", "--package", "-p")
+_MAY_SET_MODE = (
+    "-cd",
+    "-cp",
+    "-cn",
+    "--config",
+    "hydra.mode",
+    "hydra.searchpath",
+    "hydra/",
+    "hydra=",
+)
+"""The built-in files do not set `hydra.mode`, so it takes one of these arguments."""
 _NO_ARGUMENTS = """\
 No arguments given; training tic-tac-toe (muzero-train experiment=tictactoe). See also:
   muzero-train experiment=cartpole                     another recipe
@@ -60,23 +72,18 @@ No arguments given; training tic-tac-toe (muzero-train experiment=tictactoe). Se
   muzero-play run=builtin:connect_four web=true        play against an agent
   muzero-train --help                                  all choices"""
 
-Adapt = Callable[[Config, Sequence[str], Callable[[list[str]], Config]], Config]
-"""Takes a new run's config, its overrides and a function that composes it again with further
-overrides. Returns the config to use.
-"""
-
 
 def hydra_main(
     task: Callable[[Config], float | None],
     arguments: Sequence[str] | None = None,
     complete: Callable[[Config], Config] = lambda config: config,
-    adapt: Adapt = lambda config, overrides, recompose: config,
+    adapt: Callable[[Composer], Config] = lambda composer: composer.config({}),
     *,
     is_preview: bool = False,
 ) -> None:
     """Runs `task` with the config from the command line; sweeps optimize the number it returns.
 
-    A new run's config is passed through `adapt`, validated, passed through `complete` and saved
+    A new run's config comes from `adapt`. It is validated, passed through `complete` and saved
     before `task` starts. With `resume=<run directory>`, the saved config is loaded and the other
     overrides are applied to it; `config.resume` is then the directory.
 
@@ -110,10 +117,7 @@ def hydra_main(
             return
 
     def new_config(composed: DictConfig, overrides: list[str]) -> Config:
-        def recompose(further: list[str]) -> Config:
-            return to_config(hydra.compose("config", [*further, *map(for_any_backbone, overrides)]))
-
-        config = adapt(to_config(composed), overrides, recompose)
+        config = adapt(Composer(overrides, composed))
         check_backbone(config, overrides)
         check(config)
         sweep.check_objective(config)
@@ -146,7 +150,7 @@ def hydra_main(
     program, previous = sys.argv[0], sys.argv
     try:
         context = _previewing(prepared) if is_preview else nullcontext(prepared)
-        with recipe_sources(), context as own:
+        with recipe_sources(), _single_composition(prepared), context as own:
             sys.argv = [program, *own]
             hydra.main(version_base="1.3", config_path=config_dir(), config_name="config")(run)()
     except BaseException:
@@ -155,6 +159,18 @@ def hydra_main(
     finally:
         sys.argv = previous
     sweep.finish()
+
+
+@contextmanager
+def _single_composition(arguments: Sequence[str]) -> Iterator[None]:
+    """Spares Hydra the composition in which it looks for `hydra.mode`, if nothing can set that."""
+    get_mode = Hydra.get_mode
+    if not any(each.lstrip("+").startswith(_MAY_SET_MODE) for each in arguments):
+        Hydra.get_mode = lambda self, config_name, overrides: None  # type: ignore[method-assign]
+    try:
+        yield
+    finally:
+        Hydra.get_mode = get_mode  # type: ignore[method-assign]
 
 
 @contextmanager

@@ -1,18 +1,18 @@
 """`muzero-train --dry-run`: shows what a command would train, and why."""
 
 import textwrap
-from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.checks.single import settings
+from muzero.config.compose import Composer, Settings
 from muzero.config.schema import Config
 from muzero.config.validate import check
 from muzero.host.closed_output import ignoring_closed_output
 from muzero.train.preparation import check_for_task, checkpoint_to_resume
 from muzero.train.resolve import order
-from muzero.train.resolve.command import Choice, Recompose, Settings, as_overrides
+from muzero.train.resolve.command import Choice, as_overrides
 
 _NOT_SETTINGS = ("run_dir", "init_from", "env.interface")
 _WIDTH = 100
@@ -27,10 +27,10 @@ class DryRun:
         self._choices: list[Choice] = []
         self._set_by: dict[str, Choice] = {}
 
-    def adapt(self, config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:
+    def adapt(self, composer: Composer) -> Config:
         """Calls `Resolver.adapt`."""
-        self._values = {name: value for name, value, _ in settings(config)}
-        return self._resolver.adapt(config, overrides, recompose)
+        self._values = {name: value for name, value, _ in settings(composer.config({}))}
+        return self._resolver.adapt(composer)
 
     def complete(self, config: Config) -> Config:
         """Calls `Resolver.complete`."""

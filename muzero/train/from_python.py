@@ -11,7 +11,7 @@ from typing import Any
 from omegaconf import OmegaConf
 
 from muzero.config.checks.effect import warnings
-from muzero.config.compose import compose_unchecked
+from muzero.config.compose import Composer
 from muzero.config.overrides import with_adapter, with_frames_recipe, with_recipe
 from muzero.config.schema import Config
 from muzero.config.store import folder_name, load_config, new_run_hint, parse_override, save_config
@@ -55,16 +55,15 @@ def train(
         return _resume(run_dir, config, settings, listeners)
     named = [*env_settings(env, settings), *network_settings(network, settings)]
     settings = with_frames_recipe(with_adapter(with_recipe([*named, *settings])))
-    config = compose_unchecked(settings)
+    composer = Composer(settings)
+    config = composer.config({})
     run_dir = Path(given["run_dir"] or _new_folder(config))
     start = FirstStart(run_dir, is_named=bool(given["run_dir"]))
     run_dir.mkdir(parents=True, exist_ok=True)
     try:
         with RunLock(run_dir), _log(run_dir):
             resolver = Resolver(joins_cluster=True)
-            config = resolver.adapt(
-                config, settings, lambda further: compose_unchecked([*further, *settings])
-            )
+            config = resolver.adapt(composer)
             check(config)
             config.run_dir = str(run_dir)
             config = resolver.complete(config)

@@ -5,6 +5,7 @@ import pytest
 from muzero.cli.hydra_main import hydra_main
 from muzero.config.compose import compose, compose_unchecked
 from muzero.config.store import config_groups
+from muzero.train.resolve.command import given_settings
 from muzero.train.resolve.recipe_scales import inherited_scales
 
 GYM = ("env=gym", "env.id=Mine-v0")
@@ -89,12 +90,12 @@ def test_setting_of_another_adapter_names_that_adapter(command, advice):
 )
 def test_inherited_scales_are_reported_with_settings_that_remove_them(command):
     overrides = command.split()
-    warning = inherited_scales(compose(overrides), overrides)
+    warning = inherited_scales(compose(overrides), given_settings(overrides))
     assert "env.reward_scale=" in warning and "Mine-v0" in warning
     overrides += warning.partition("add: ")[2].split()
     config = compose(overrides)
     assert config.env.reward_scale is config.network.value_support_max is None
-    assert inherited_scales(config, overrides) is None
+    assert inherited_scales(config, given_settings(overrides)) is None
 
 
 @pytest.mark.parametrize(

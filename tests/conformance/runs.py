@@ -12,7 +12,7 @@ from typing import NamedTuple
 import numpy as np
 import torch
 
-from muzero.config.compose import compose_unchecked
+from muzero.config.compose import Composer
 from muzero.config.validate import check
 from muzero.envs.registry import make_env
 from muzero.runtime.assembly.components import Builder
@@ -50,8 +50,7 @@ def _resolved(settings):
     log.setLevel(logging.WARNING)
     logger.addHandler(log)
     try:
-        config = compose_unchecked(settings)
-        config = adapt(config, settings, lambda more: compose_unchecked([*more, *settings]))
+        config = adapt(Composer(settings))
         check(config)
         builder = Builder.of(complete(config))
         builder.network()

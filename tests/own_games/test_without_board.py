@@ -8,7 +8,7 @@ import pytest
 import torch
 from gymnasium import spaces
 
-from muzero.config.compose import compose_unchecked
+from muzero.config.compose import Composer
 from muzero.envs.gym.adapter import make_row
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve.order import adapt, complete
@@ -128,8 +128,7 @@ for each in (Auction, Market, Tolls, Scatter, Piles, Bids, Slide):
 def resolved(name, *settings):
     own = "env=gym", f"env.id={__name__}:Plain{name}-v0"
     overrides = [*(("env=open_spiel", f"env.game={name}") if name.islower() else own), *settings]
-    config = compose_unchecked(overrides)
-    return complete(adapt(config, overrides, lambda more: compose_unchecked([*overrides, *more])))
+    return complete(adapt(Composer(overrides)))
 
 
 @pytest.mark.medium

@@ -7,7 +7,7 @@ from functools import lru_cache, partial
 from importlib import import_module
 from unittest import mock
 
-from muzero.config.compose import compose_unchecked
+from muzero.config.compose import Composer
 from muzero.envs.task import allowance
 from muzero.train.resolve.order import adapt
 
@@ -19,12 +19,12 @@ def adapted(*given):
     arguments share a result. A test that patches an environment, or counts its steps, must call
     `adapt` instead.
     """
-    config = compose_unchecked(given)
+    composer = Composer(given)
     with ExitStack() as patches:
         patches.enter_context(_shared(allowance, "play_randomly"))
-        if config.env.kind == "atari":
+        if composer.config({}).env.kind == "atari":
             patches.enter_context(_shared(import_module("muzero.envs.atari"), "make_spec"))
-        return adapt(config, given, lambda more: compose_unchecked([*more, *given]))
+        return adapt(composer)
 
 
 def _shared(module, name):

@@ -3,7 +3,7 @@
 from functools import cache
 from unittest import mock
 
-from muzero.config.compose import compose_unchecked
+from muzero.config.compose import Composer
 from muzero.config.validate import check
 from muzero.envs.task.probe import Probe
 from muzero.train.resolve import order
@@ -26,8 +26,6 @@ def resolved(layout, settings="", **options):
     words = f"{LAYOUTS.get(layout, layout)} {settings}".split()
     with mock.patch.object(order, "Probe", lambda: _probe(layout)):
         resolver = order.Resolver(**options)
-        config = resolver.adapt(
-            compose_unchecked(words), words, lambda more: compose_unchecked([*more, *words])
-        )
+        config = resolver.adapt(Composer(words))
         check(config)
         return resolver.complete(config)

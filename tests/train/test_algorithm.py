@@ -10,8 +10,9 @@ from safetensors.torch import load_file
 from torch import nn
 
 import muzero
+from muzero.cli.hydra_main import hydra_main
 from muzero.config.checks.effect import warnings
-from muzero.config.compose import compose, compose_unchecked
+from muzero.config.compose import compose
 from muzero.config.store import load_config
 from muzero.config.validate import check
 from muzero.network import EncoderNetwork, NetworkSpec
@@ -222,9 +223,18 @@ def test_camera_task_is_learned(tmp_path, with_speed):
     assert run.metrics["evaluation/score_mean"][-1] > 0.9
 
 
-def test_settings_of_a_config_file_are_kept():
-    in_file = [*CAMERA.split(), "algorithm=action_values", "learner.learning_rate=0.05"]
-    config = adapt(compose_unchecked(in_file), [], lambda more: compose_unchecked(in_file + more))
+def test_settings_of_a_config_file_are_kept(tmp_path):
+    recipe = tmp_path / "conf" / "experiment" / "mine.yaml"
+    recipe.parent.mkdir(parents=True)
+    recipe.write_text(
+        "defaults: [{override /env: gym}, {override /algorithm: action_values}]\n"
+        "learner: {learning_rate: 0.05}\n",
+        encoding="utf-8",
+    )
+    seen = []
+    arguments = ["-cd", str(recipe.parents[1]), "experiment=mine", *CAMERA.split()[1:]]
+    hydra_main(seen.append, arguments, adapt=adapt, is_preview=True)
+    (config,) = seen
     assert (config.learner.learning_rate, config.network.embedding_size) == (0.05, 0)
 
 

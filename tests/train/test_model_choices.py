@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 import muzero
-from muzero.config.compose import compose
+from muzero.config.compose import Composer, compose
 from muzero.config.store import choices, load_config
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve.order import adapt, complete
@@ -55,7 +55,7 @@ def test_explicit_transition_wins_over_detected_chance_and_a_presets_codes():
 
 def test_new_run_warns_about_inherited_scales(caplog):
     overrides = ["experiment=pendulum", "env.id=MountainCarContinuous-v0"]
-    adapt(compose(overrides), overrides, lambda further: compose([*further, *overrides]))
+    adapt(Composer(overrides))
     assert "env.reward_scale=0.02" in caplog.text
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from muzero.config.checks.single import settings
-from muzero.config.compose import compose_unchecked
+from muzero.config.compose import Composer
 from muzero.envs.interface import FALLBACKS, NO_CHANCE, saved_interface
 from muzero.envs.task.probe import Probe
 from muzero.train.resolve import order
@@ -20,9 +20,7 @@ NOT_SETTINGS = ("run_dir", "resume", "env.interface", "network.kind")
 
 def resolved(words):
     resolver = order.Resolver()
-    config = resolver.adapt(
-        compose_unchecked(words), words, lambda more: compose_unchecked([*more, *words])
-    )
+    config = resolver.adapt(Composer(words))
     config = resolver.complete(config)
     # These two say which choices were automatic: a run explains those, and may withdraw them.
     saved = saved_interface(config.env).items()

@@ -40,7 +40,7 @@ def fit_channels(command: Command) -> Command:
     is_free = not command.changes("env.channels") and command.composed.init_from is None
     if not is_free or command.custom_file:
         return command
-    if channels := find_channels(describe_env(command.config.env)):
+    if channels := find_channels(describe_env(command.before_presets.env)):
         reason = "the moves of random games fit that reading of the board"
         return command.choose({"env.channels": channels}, reason)
     return command
@@ -62,7 +62,7 @@ def fit_network(command: Command) -> Command:
         reason += ", and the weights of init_from have these widths"
     else:
         widths = block("board_network")
-        if (core_minutes(command.config) or SHORT_RUN) < SHORT_RUN:
+        if (core_minutes(command.before_presets) or SHORT_RUN) < SHORT_RUN:
             widths["network.num_blocks"] = 2
             reason += f", and the budget is worth less than {SHORT_RUN:.0f} core minutes"
     if config.network.size is not None:

@@ -23,8 +23,7 @@ from muzero.train.resolve.command import (
     Choice,
     Command,
     Unsuitable,
-    as_overrides,
-    given_settings,
+    as_text,
     group_settings,
     source_config,
     value_of,
@@ -65,17 +64,17 @@ class Attempt(NamedTuple):
         return self.ignored.keys() > other.ignored.keys()
 
 
-def without_task_recipe(config: Config, overrides: Sequence[str]) -> Sequence[str]:
+def without_task_recipe(config: Config, given: dict[str, str]) -> dict[str, str]:
     """Replaces a recipe with the `OPEN_HEADER` by the equivalent command."""
-    recipe = given_settings(overrides).get("experiment", "")
+    recipe = given.get("experiment", "")
     if not _is_open("experiment", recipe):
-        return overrides
-    others = [each for each in overrides if "experiment" not in given_settings([each])]
+        return given
+    others = {name: x for name, x in given.items() if name != "experiment"}
     stated = group_settings("experiment", recipe)
-    lengths = as_overrides({name: value_of(config, name) for name in _LENGTHS if name in stated})
+    lengths = {name: as_text(value_of(config, name)) for name in _LENGTHS if name in stated}
     if "replay.max_env_steps" in stated:  # a preset in `others` then selects the latent model
-        return [f"env={config.env.kind}", *lengths, *others]
-    return [*lengths, *others, f"env={config.env.kind}"]
+        return {"env": config.env.kind} | lengths | others
+    return lengths | others | {"env": config.env.kind}
 
 
 def candidates(command: Command) -> list[Candidate]:

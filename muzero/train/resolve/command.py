@@ -1,18 +1,19 @@
 """A new run's command: what it states, and the automatic choices that are added to it."""
 
 import json
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import yaml
+from omegaconf import OmegaConf
 
 from muzero.config.checks import single
-from muzero.config.compose import compose_unchecked
+from muzero.config.compose import Composer, Settings
 from muzero.config.couplings import COUPLINGS
 from muzero.config.schema import Config
+from muzero.config.sources import read_yaml
 from muzero.config.store import CONFIG_FILE, config_dir, config_groups, load_config
 from muzero.envs.interface import DERIVED, with_interface
 from muzero.envs.registry import describe_env
@@ -21,12 +22,6 @@ from muzero.envs.task.probe import Probe
 from muzero.layouts.base import Layout
 from muzero.layouts.registry import all_layouts
 from muzero.storage.runs import run_folder
-
-Settings = dict[str, Any]
-Recompose = Callable[[list[str]], Config]
-"""Composes the config from additional overrides, followed by those of the command."""
-_REQUIRED = ("env.id", "env.game", "network.target")
-"""The settings without a default."""
 
 
 class Unsuitable(ValueError):
@@ -48,14 +43,14 @@ class Choice(NamedTuple):
 class Command:
     """A command, and the choices that have been made for it so far."""
 
-    composed: Config
-    """The config without any choices."""
+    composer: Composer
     given: Mapping[str, str]
     """The text of each override's value, by group or setting."""
-    recompose: Recompose
     probe: Probe
-    recipe: str | None = None
-    """Its `experiment`, even if `given` has the equivalent command instead."""
+    held: Settings = field(default_factory=dict)
+    """The settings of its options and of `init_from`, which take precedence over choices."""
+    verbatim: Settings = field(default_factory=dict)
+    """Paths and descriptions, which replace any other value and are not interpolated."""
     choices: tuple[Choice, ...] = ()
     overridden: tuple[Settings, ...] = ()
     """The automatic settings that the command has replaced with its own."""
@@ -73,10 +68,36 @@ class Command:
         """The automatic settings. A later choice replaces an earlier one."""
         return {name: x for choice in self.choices for name, x in choice.settings.items()}
 
-    @cached_property
+    def config_with(self, settings: Settings) -> Config:
+        """Returns the config with these automatic settings."""
+        return with_values(self.composer.config(settings | self.held), self.verbatim)
+
+    @property
+    def composed(self) -> Config:
+        """The config without any choices."""
+        return self.config_with({})
+
+    @property
+    def before_presets(self) -> Config:
+        """The config with the chosen values, but not with the chosen options.
+
+        It describes the task, so that Hydra can merge the algorithm and the network at once.
+        """
+        return self.config_with({name: x for name, x in self.chosen.items() if "." in name})
+
+    @property
     def config(self) -> Config:
         """The config with all choices."""
-        return self.recompose(as_overrides(self.chosen)) if self.chosen else self.composed
+        return self.config_with(self.chosen)
+
+    def config_after(self, count: int) -> Config:
+        """Returns the config after the first choices, for a log of their effects."""
+        chosen = replace(self, choices=self.choices[:count]).chosen
+        if "algorithm" not in chosen or "network" in chosen or "network" not in self.chosen:
+            return self.config_with(chosen)
+        # Hydra has merged the preset only together with the network.
+        config = self.config_with(chosen | {"network": self.chosen["network"]})
+        return replace(config, network=self.composed.network)
 
     @cached_property
     def stated(self) -> set[str]:
@@ -96,16 +117,10 @@ class Command:
         ]
 
     def _restates(self, name: str) -> bool:
-        groups = config_groups()
-        options = {group: x for group, x in self.given.items() if group in groups}
-        if self.recipe is not None and "experiment" not in options:
-            options = {group: x for group, x in options.items() if group != "env"}
-            options["experiment"] = self.recipe
-        if any(option.strip("'") not in groups[group] for group, option in options.items()):
-            return False  # a file of the user's, which only Hydra can find
+        if name == "network.size":  # it selects a file
+            return False
         automatic = {key: x for each in (*self.overridden, self.chosen) for key, x in each.items()}
-        required = {key: self.given[key] for key in _REQUIRED if key in self.given}
-        usual = compose_unchecked(as_overrides(automatic | options | required))
+        usual = self.composer.usual_config(automatic)
         return bool(value_of(usual, name) == value_of(self.config, name))
 
     def trigger(self, coupling: str) -> str | None:
@@ -131,7 +146,8 @@ class Command:
 
     def describe(self, layout: str) -> TaskDescription:
         """Returns the description of the task, as the settings so far present it."""
-        return self.probe.describe(replace(self.config, env=describe_env(self.config.env)), layout)
+        config = self.before_presets
+        return self.probe.describe(replace(config, env=describe_env(config.env)), layout)
 
     @property
     def turns_reanalyze_off(self) -> bool:
@@ -190,12 +206,8 @@ class Command:
 
     def with_derived(self, derived: Mapping[str, Any]) -> "Command":
         """Saves what random play showed about a board or a grid in the environment's interface."""
-
-        def add(config: Config) -> Config:
-            return replace(config, env=with_interface(config.env, **{DERIVED: derived}))
-
-        recompose = self.recompose
-        return replace(self, composed=add(self.composed), recompose=lambda x: add(recompose(x)))
+        env = with_interface(self.config.env, **{DERIVED: derived})
+        return replace(self, verbatim=self.verbatim | {"env.interface": env.interface})
 
     def restate(self, algorithm: str, *groups: str) -> "Command":
         """Restores the settings of these groups of the command, which the preset has replaced."""
@@ -219,7 +231,8 @@ def with_values(config: Config, settings: Settings) -> Config:
     """Returns a copy of `config` with the settings."""
     for name, value in settings.items():
         section, _, leaf = name.partition(".")
-        config = replace(config, **{section: replace(getattr(config, section), **{leaf: value})})
+        new = replace(getattr(config, section), **{leaf: value}) if leaf else value
+        config = replace(config, **{section: new})
     return config
 
 
@@ -240,7 +253,7 @@ def group_settings(group: str, option: str) -> Settings:
     if not path.is_file():
         return {}
     text, settings = path.read_text(encoding="utf-8"), Settings()
-    content = yaml.safe_load(text) or {}
+    content = file_content(path)
     for base in content.pop("defaults", []):
         settings |= group_settings(group, base) if base in config_groups()[group] else {}
     if group == "targets":  # another value would change what these returns mean
@@ -253,8 +266,13 @@ def block(*names: str) -> Settings:
     settings = Settings()
     for name in names:
         path = Path(config_dir(), "algorithm", "blocks", f"{name}.yaml")
-        settings |= _flat(yaml.safe_load(path.read_text(encoding="utf-8")))
+        settings |= _flat(file_content(path))
     return settings
+
+
+def file_content(path: Path) -> Any:
+    """Returns a config file as a dict, whose values have the types that Hydra gives them."""
+    return OmegaConf.to_container(read_yaml(path))
 
 
 def _flat(sections: Mapping[str, Mapping[str, Any]]) -> Settings:
@@ -272,9 +290,11 @@ def source_config(config: Config) -> Config | None:
     return load_config(folder) if (folder / CONFIG_FILE).is_file() else config
 
 
+def as_text(value: Any) -> str:
+    """Returns a value as the command line would have it, for messages."""
+    return value if isinstance(value, str) else json.dumps(value, separators=(",", ":"))
+
+
 def as_overrides(settings: Settings) -> list[str]:
-    """Returns the settings in the form of command-line arguments."""
-    return [
-        f"{name}={x if isinstance(x, str) else json.dumps(x, separators=(',', ':'))}"
-        for name, x in settings.items()
-    ]
+    """Returns the settings in the form of command-line arguments, for messages."""
+    return [f"{name}={as_text(value)}" for name, value in settings.items()]

@@ -51,14 +51,14 @@ def fit(command: Command) -> Command:
     Raises:
         Unsuitable: The task has no layout.
     """
-    if is_layout(command.config.network):
+    if is_layout(command.composed.network):
         command = command.choose({"network.transition": "changes"}, "the network has a layout")
     task, layout = _describe(command)
     defaults = layout.defaults
     if layout.env_setting:
-        settings = _tracking(layout) | atari_episodes(command.config)
+        settings = _tracking(layout) | atari_episodes(command.before_presets)
         command = command.choose(settings, task.evidence["layout"])
-    config = command.config
+    config = command.before_presets
     spec = make_spec(config.env)
 
     command = command.restate("muzero", "search", "targets", "evaluation")
@@ -145,7 +145,7 @@ def _fewer_games(config: Config) -> Settings:
 
 def _describe(command: Command) -> tuple[TaskDescription, Layout]:
     """Returns the description and the run's layout, or raises `Unsuitable`."""
-    config = command.config
+    config = command.before_presets
     is_custom = is_layout(config.network)
     spec = make_spec(config.env)
     if is_custom and (spec.actions.is_row or config.env.kind != "gym"):
@@ -162,7 +162,7 @@ def _describe(command: Command) -> tuple[TaskDescription, Layout]:
     if named and named.name not in all_layouts():
         raise ValueError(f"decorate {named.__name__} with muzero.layouts.register_layout")
     task = reading.describe(named.name if named and named.num_players == 1 else "any")
-    layout = run_layout(replace(command.config, env=describe_env(reading.config.env)), task)
+    layout = run_layout(replace(config, env=describe_env(reading.before_presets.env)), task)
     if layout.env_setting:
         _check_no_pixels(command, type(layout))
 
@@ -190,9 +190,8 @@ def _tracking(layout: Layout | type[Layout]) -> Settings:
 
 def _check_no_pixels(command: Command, layout: type[Layout]) -> None:
     """Raises `Unsuitable` if the command has a setting that only pixels can follow."""
-    differing = [
-        x for x, value in _tracking(layout).items() if value_of(command.config, x) != value
-    ]
+    config = command.before_presets
+    differing = [x for x, value in _tracking(layout).items() if value_of(config, x) != value]
     for name in filter(command.given.__contains__, [*COUPLINGS["pixels"].triggers, *differing]):
         raise Unsuitable(f"{command.quoted(name)}, which asks for pixels instead of {layout.name}")
 
@@ -235,7 +234,7 @@ def _settings(command: Command, layout: Layout) -> Settings:
         settings |= {"network.target": name_of(type(layout)), "network.transition": "changes"}
     settings |= block("muon", "reanalyze", "entities", *layout.defaults.blocks)
     settings |= layout.defaults.settings
-    if command.config.env.kind == "atari":
+    if command.composed.env.kind == "atari":
         settings = {name: x for name, x in settings.items() if not name.startswith("env.")}
     if command.turns_reanalyze_off:
         return {name: x for name, x in settings.items() if not name.startswith("reanalyze.")}

@@ -4,8 +4,6 @@ import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-import yaml
-
 from muzero.config.algorithms import ALGORITHMS, algorithm_of
 from muzero.config.schema import Config
 from muzero.config.store import config_dir, config_groups
@@ -13,7 +11,8 @@ from muzero.train.resolve.command import (
     Choice,
     Command,
     Settings,
-    as_overrides,
+    as_text,
+    file_content,
     given_settings,
     group_settings,
     value_of,
@@ -54,8 +53,7 @@ def _selected(group: str, preset: str, option: str) -> str | None:
     """Returns the option of `group` that a built-in file selects, also through other files."""
     if (option := option.strip("'")) not in config_groups().get(preset, ()):
         return None
-    text = Path(config_dir(), preset, f"{option}.yaml").read_text(encoding="utf-8")
-    defaults = (yaml.safe_load(text) or {}).get("defaults", [])
+    defaults = file_content(Path(config_dir(), preset, f"{option}.yaml")).get("defaults", [])
     overrides = {key: x for each in defaults if isinstance(each, dict) for key, x in each.items()}
     if f"override /{group}" in overrides:
         return str(overrides[f"override /{group}"])
@@ -80,8 +78,7 @@ class Explicit:
         """Raises ValueError if a stated value is no longer that of `config`, after a choice."""
         for name, stated in self._values.items():
             if (value := value_of(config, name)) != stated:
-                (old,) = as_overrides({name: stated})
-                (new,) = as_overrides({name: value})
+                old, new = (f"{name}={as_text(x)}" for x in (stated, value))
                 reason = f" ({choice.reason})" if name in choice.settings else ""
                 raise ValueError(
                     f"{old} cannot hold, because {config.env.name} needs {new}{reason}. Leave it "

@@ -1,8 +1,6 @@
 """Gives a run with `init_from` the interface that the source's weights were trained for."""
 
-import json
 import logging
-from collections.abc import Mapping, Sequence
 from contextlib import closing
 from dataclasses import fields, replace
 from pathlib import Path
@@ -24,7 +22,7 @@ from muzero.envs.registry import describe_env, make_spec
 from muzero.envs.seats import STANDARDIZES, standardizes
 from muzero.envs.task.description import TaskDescription
 from muzero.storage.runs import run_folder
-from muzero.train.resolve.command import Recompose, given_settings, value_of
+from muzero.train.resolve.command import Command, as_overrides, as_text, given_settings, value_of
 
 logger = logging.getLogger(__name__)
 
@@ -49,47 +47,44 @@ def source_folder(name: str) -> Path:
     return folder
 
 
-def inherit(
-    config: Config, overrides: Sequence[str], recompose: Recompose
-) -> tuple[list[str], Recompose]:
+def inherit(command: Command, *, has_seats: bool) -> Command:
     """Adds the source's interface to a command, except for what the command itself states.
 
     Args:
-        config: Composed from `overrides`.
-        recompose: Composes the config from additional overrides followed by `overrides`.
-
-    Returns:
-        The new `overrides` and `recompose`.
+        has_seats: Whether the run will have seats, whose adapter the source is compared with.
 
     Raises:
         ValueError: The source or its config cannot be read.
     """
+    if has_seats:
+        command = replace(command, held=command.held | {"env.seats": True})
+    config = command.composed
     assert config.init_from is not None
     folder = source_folder(config.init_from)
-    given = set(given_settings(overrides))
+    given = set(given_settings(command.composer.overrides))
     source = None if "env.interface" in given else _source_config(folder)
-    added: list[str] = []
+    added: dict[str, Any] = {}
     interface = None
     if source is not None and _is_related(source, config):
-        settings = _settings_to_take(source, config, given)
-        if not _supports_fit(source, recompose(_as_overrides(settings))):
-            settings = {key: each for key, each in settings.items() if key not in SUPPORT_SETTINGS}
-        if added := _as_overrides(settings):
-            logger.info("init_from: using the source's %s (%s)", " ".join(added), _OPT_OUT)
-        interface = _interface_to_take(source, recompose(added))
+        added = _settings_to_take(source, config, given)
+        if not _supports_fit(source, command.config_with(added)):
+            added = {key: each for key, each in added.items() if key not in SUPPORT_SETTINGS}
+        if added:
+            listed = " ".join(as_overrides(added))
+            logger.info("init_from: using the source's %s (%s)", listed, _OPT_OUT)
+        interface = _interface_to_take(source, command.config_with(added))
     # Its weights fit only its own layers, which a recipe may have changed since.
     layers = [getattr(each.network, "layers", None) for each in (source or config, config)]
     if None not in layers and layers[0] != layers[1] and "network.layers" not in given:
-        added.append(f"network.layers={layers[0]}")
+        added["network.layers"] = layers[0]
 
-    def with_source(further: list[str]) -> Config:
-        composed = recompose([*further, *added])
+    return replace(
+        command,
+        given={name: as_text(value) for name, value in added.items()} | dict(command.given),
+        held=added | command.held,
         # By its directory, since `latest` may be another run when the weights are read.
-        return replace(
-            composed, env=replace(composed.env, interface=interface), init_from=str(folder)
-        )
-
-    return [*added, *overrides], with_source
+        verbatim={"env.interface": interface, "init_from": str(folder)},
+    )
 
 
 def report_differences(config: Config, task: TaskDescription | None) -> None:
@@ -225,7 +220,7 @@ def _interface_to_take(source: Config, config: Config) -> str | None:
 def _differences(source: Config, config: Config) -> list[str]:
     before, now = _settings(source), _settings(config)
     differences = [
-        f"{key} is {_as_text(now[key])} here and {_as_text(value)} in the source"
+        f"{key} is {as_text(now[key])} here and {as_text(value)} in the source"
         for key, value in before.items()
         if now[key] != value
     ]
@@ -257,11 +252,3 @@ def _is_default(config: Config, key: str) -> bool:
     section, _, name = key.partition(".")
     defaults = {each.name: each.default for each in fields(getattr(config, section))}
     return value_of(config, key) in (None, defaults[name])
-
-
-def _as_overrides(settings: Mapping[str, Any]) -> list[str]:
-    return [f"{key}={_as_text(value)}" for key, value in settings.items()]
-
-
-def _as_text(value: Any) -> str:
-    return json.dumps(value, separators=(",", ":"))

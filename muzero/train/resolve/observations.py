@@ -62,7 +62,7 @@ def atari_episodes(config: Config) -> Settings:
     if not isinstance(config.env, AtariConfig):
         return {}
     # Losing a life costs little score, and would be learned late.
-    settings: Settings = {"env.episodic_life": "true"}
+    settings: Settings = {"env.episodic_life": True}
     return settings | ATARI_LIMITS if config.env.max_episode_steps is None else settings
 
 
@@ -76,7 +76,7 @@ def preprocessing(config: Config, size: str) -> Settings:
 def hidden_layers(size: str) -> Settings:
     """Returns two hidden layers. A size names one, for each function of the latent model."""
     (width,) = SIZES[size]["mlp"]["hidden_sizes"]
-    return {"network.hidden_sizes": f"[{width},{width}]"}
+    return {"network.hidden_sizes": [width, width]}
 
 
 def widths(config: Config, spec: EnvSpec, size: str) -> Settings:

@@ -3,16 +3,17 @@
     task   = probe.describe(env)
     config = defaults < algorithm(task) < settings(task, budget, hardware) < command
 
-`adapt` adds overrides to the command. The caller then validates the config, and `complete` fills in
+`adapt` adds choices to the command. The caller then validates the config, and `complete` fills in
 the settings that are still null. An explicit setting holds, or the command fails (`explicit`).
 """
 
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import replace
 
 from muzero.config.checks.runtime import runtime_problems
 from muzero.config.checks.single import single_problems
+from muzero.config.compose import Composer
 from muzero.config.overrides import check_backbone
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
@@ -21,14 +22,7 @@ from muzero.envs.interface import FALLBACKS, NO_CHANCE, with_interface
 from muzero.envs.probe_progress import showing_progress
 from muzero.envs.task.probe import Probe
 from muzero.host.log_file import DETAIL
-from muzero.train.resolve.command import (
-    Choice,
-    Command,
-    Recompose,
-    as_overrides,
-    given_settings,
-    unset,
-)
+from muzero.train.resolve.command import Choice, Command, as_overrides, given_settings, unset
 from muzero.train.resolve.explicit import Explicit, check_algorithm, option_settings
 from muzero.train.resolve.recipe_scales import inherited_scales
 
@@ -54,20 +48,17 @@ class Resolver:
         self._probe = Probe()
         self._explicit: Explicit | None = None
 
-    def adapt(self, config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:
+    def adapt(self, composer: Composer) -> Config:
         """Returns a new run's config with the settings for its task, source, budget and data.
-
-        Args:
-            config: Composed from `overrides`, which take precedence.
-            recompose: Composes the config from additional overrides followed by `overrides`.
 
         Raises:
             ValueError: A setting is invalid, or the algorithm does not support the task.
         """
-        with showing_progress(config.env.name):
-            return self._adapt(config, overrides, recompose)
+        with showing_progress(composer.config({}).env.name):
+            return self._adapt(composer)
 
-    def _adapt(self, config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:
+    def _adapt(self, composer: Composer) -> Config:
+        config = composer.config({})
         if any(each.setting not in _BY_BACKBONE for each in single_problems(config)):
             check(config)  # the choices would compute with invalid values
         from muzero.train.resolve import (  # they import torch
@@ -80,46 +71,34 @@ class Resolver:
 
         self._probe = Probe()
         self._explicit = None
-        typed = overrides
-        config, recompose = self._with_options(config, overrides, recompose)
-        config, recompose = self._with_cluster(config, recompose)
-        own = given_settings(algorithm.without_task_recipe(config, overrides))
-        options = algorithm.candidates(Command(config, own, recompose, self._probe))
+        typed = given_settings(composer.overrides)
+        given = algorithm.without_task_recipe(config, typed)
+        plain = Command(composer, given, self._probe, will_start=self._joins_cluster)
+        if held := option_settings(typed):
+            plain = replace(plain, held=held)
+            self._report(plain.config, Choice({}, "the command's options set them"))
+        plain = self._with_cluster(plain)
+        options = algorithm.candidates(plain)
         if config.init_from is not None:
-            # The source's interface is compared with that of the adapter which the run will use.
-            first = ["env.seats=true"] if options[0].name == "seats" else []
-            compose = recompose
-            overrides, recompose = inheritance.inherit(
-                compose(first), overrides, lambda more: compose([*first, *more])
-            )
-            config = recompose([])
-            self._report(config, Choice({}, "the agent of init_from was trained with them"))
-        if warning := inherited_scales(config, overrides):
+            plain = inheritance.inherit(plain, has_seats=options[0].name == "seats")
+            self._report(plain.composed, Choice({}, "the agent of init_from was trained with them"))
+        if warning := inherited_scales(plain.composed, {**plain.given, **typed}):
             logger.warning(warning)
 
-        recipe = given_settings(overrides).get("experiment")
-        overrides = algorithm.without_task_recipe(config, overrides)
-        plain = Command(config, given_settings(overrides), recompose, self._probe, recipe)
-        plain = replace(plain, will_start=self._joins_cluster)
-        command = algorithm.fit_algorithm(plain, options, list(own))
-        check_algorithm(command, typed)
-        check_backbone(command.config, overrides)
+        command = algorithm.fit_algorithm(plain, options, list(given))
+        check_algorithm(command, composer.overrides)
+        check_backbone(command.config, composer.overrides)
         command = memory.fit_memory(game_units.fit_value_range(command))
         for warning in command.warnings:
             logger.warning("%s", warning)
         for fallback in command.fallbacks:  # the summary shows them, if the run gets that far
             logger.info("Fallback: %s", fallback, extra=DETAIL)
         for count, choice in enumerate(command.choices, 1):
-            so_far = replace(command, choices=command.choices[:count]) if self._observe else command
-            self._report(so_far.config, choice)
+            self._report(command.config_after(count) if self._observe else command.config, choice)
 
         # The choices so far were composed below the command. Later ones replace values.
-        self._explicit = Explicit(typed, command.config)
-        chosen = as_overrides(command.chosen)
-        stated = [*as_overrides(option_settings(given_settings(typed))), *overrides]
-        config = recorded.fit_to_data(
-            command.config, stated, lambda more: command.recompose(chosen + more)
-        )
+        self._explicit = Explicit(composer.overrides, command.config)
+        config = recorded.fit_to_data(command, {*held, *plain.given})
         self._report(config, Choice({}, "they suit the recorded data"))
         return _with_guesses(config, command)
 
@@ -130,34 +109,22 @@ class Resolver:
         with showing_progress(config.env.name):
             return Completion(config, self._probe, self._report).run()
 
-    def _with_options(
-        self, config: Config, overrides: Sequence[str], recompose: Recompose
-    ) -> tuple[Config, Recompose]:
-        """Gives the command's group options precedence over presets and automatic choices."""
-        if not (settings := as_overrides(option_settings(given_settings(overrides)))):
-            return config, recompose
-        config = recompose(settings)
-        self._report(config, Choice({}, "the command's options set them"))
-        return config, lambda more: recompose([*more, *settings])
-
-    def _with_cluster(self, config: Config, recompose: Recompose) -> tuple[Config, Recompose]:
+    def _with_cluster(self, command: Command) -> Command:
         """Adds the hardware of the cluster, if the command names one but not its hardware."""
         from muzero.runtime.hardware import count_cluster
 
+        config = command.config
         runtime = config.runtime
         if not isinstance(runtime, RayRuntimeConfig) or runtime.address is None:
-            return config, recompose
+            return command
         if None not in (runtime.cores, runtime.gpus):
-            return config, recompose
+            return command
         if not self._joins_cluster or any(runtime_problems(config)):
             note = "The cluster was not contacted; runtime.cores and runtime.gpus name its hardware"
-            self._report(config, Choice({}, note, is_note=True))
-            return config, recompose
+            return command.note(note)
         cores, gpus = count_cluster(runtime)
         counted = unset(config, {"runtime.cores": cores, "runtime.gpus": gpus})
-        config = recompose(as_overrides(counted))
-        self._report(config, Choice(counted, "the cluster has them"))
-        return config, lambda more: recompose([*as_overrides(counted), *more])
+        return command.choose(counted, "the cluster has them")
 
     def _report(self, config: Config, choice: Choice) -> None:
         if self._explicit is not None:
@@ -183,9 +150,9 @@ def _with_guesses(config: Config, command: Command) -> Config:
     return config
 
 
-def adapt(config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:
+def adapt(composer: Composer) -> Config:
     """Calls `Resolver.adapt`."""
-    return Resolver().adapt(config, overrides, recompose)
+    return Resolver().adapt(composer)
 
 
 def complete(config: Config) -> Config:

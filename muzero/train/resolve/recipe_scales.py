@@ -1,13 +1,13 @@
 """Finds the scales that a recipe or preset fitted to one task, and a command uses for another."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping
 
 from muzero.config.compose import compose_unchecked
 from muzero.config.dependent import SUPPORTS
 from muzero.config.schema import Config
 from muzero.config.store import config_groups
-from muzero.train.resolve.command import given_settings, value_of
+from muzero.train.resolve.command import value_of
 
 _FITTED = (
     "env.reward_scale",
@@ -19,13 +19,12 @@ _FITTED = (
 """With null, each of these is chosen for the environment."""
 
 
-def inherited_scales(config: Config, overrides: Sequence[str]) -> str | None:
+def inherited_scales(config: Config, given: Mapping[str, str]) -> str | None:
     """Returns a warning if `config` keeps scales that were fitted to another environment.
 
     Args:
-        overrides: Those that `config` was composed from. What they set is not inherited.
+        given: The overrides of its command. What they set is not inherited.
     """
-    given = given_settings(overrides)
     if given.keys().isdisjoint(("env", "env.id", "env.game", "env.factory")):
         return None
     pending = [name for name in _FITTED if name not in given and value_of(config, name) is not None]

@@ -2,7 +2,7 @@
 
 import logging
 import math
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection
 from dataclasses import replace
 from typing import Any
 
@@ -27,7 +27,7 @@ from muzero.runtime.assembly.samples import with_samples
 from muzero.runtime.memory import GIGABYTE, replay_copies
 from muzero.train.resolve import scales
 from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
-from muzero.train.resolve.command import given_settings, with_values
+from muzero.train.resolve.command import Command, as_overrides, with_values
 from muzero.train.resolve.rescaling import with_statistics
 from muzero.train.resolve.sizes import LONG_RUN
 
@@ -49,27 +49,22 @@ IMITATION_WEIGHT = 0.5
 """Without it, the policy drifts to actions that the data lack, where the model is wrong."""
 
 
-def fit_to_data(
-    config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
-) -> Config:
-    """Reads all recorded data once, and returns `config` with settings that suit them.
-
-    The command's own overrides take precedence.
+def fit_to_data(command: Command, given: Collection[str]) -> Config:
+    """Reads all recorded data once, and returns the command's config with settings that suit them.
 
     Args:
-        config: Composed from `overrides`.
-        recompose: Composes the config from additional overrides followed by `overrides`.
+        given: The groups and settings that the command states, which take precedence.
 
     Raises:
         ValueError: The data are invalid, or do not fit the run.
     """
+    config = command.config
     if not config.data.paths:
         return config
     check(config)
-    given = set(given_settings(overrides))
     imitates = algorithm_of(config).name == "muzero" and not config.network.has_entities
     if config.data.offline and algorithm_of(config).supports("sampled") and not imitates:
-        config = _with_offline_preset(config, given, recompose)
+        config = _with_offline_preset(command, given)
     paths = absolute_paths(config.data.paths)
     if any("${" in path for path in paths):
         raise ValueError(f"data.paths={paths}: a config cannot hold '${{'; rename the directory")
@@ -149,10 +144,9 @@ def source_runs(config: Config) -> list[Config]:
     return [load_config(source.path) for source in sources if source.format == "run"]
 
 
-def _with_offline_preset(
-    config: Config, given: Collection[str], recompose: Callable[[list[str]], Config]
-) -> Config:
+def _with_offline_preset(command: Command, given: Collection[str]) -> Config:
     """Selects the settings for a high replay ratio; a recipe only gains reanalyze."""
+    config = command.config
     groups: dict[str, object] = {}
     has_choice = any(name in given for name in (*OPT_OUTS, "data_efficient"))
     has_choice |= not algorithm_of(config).supports("losses")  # which the presets use
@@ -162,18 +156,19 @@ def _with_offline_preset(
             groups["data_efficient"] = "offline"
         elif groups["data_efficient"] == "image":
             groups["targets.td_steps"] = 3  # for the reason given in the `offline` preset
-    chosen = [f"{name}={value}" for name, value in groups.items() if name not in given]
-    candidate = recompose(chosen)
+    chosen = {name: value for name, value in groups.items() if name not in given}
+    candidate = command.config_with(command.chosen | chosen)
     if candidate.reanalyze.fresh_fraction == 0.0 and not any(
         name in given for name in ("reanalyze", "reanalyze.fresh_fraction")
     ):
-        chosen.append("reanalyze=sampled")
-        candidate = recompose(chosen)
+        chosen["reanalyze"] = "sampled"
+        candidate = command.config_with(command.chosen | chosen)
+    listed = " ".join(as_overrides(chosen))
     if conflicts := problems(candidate):
-        logger.warning("Not using %s for offline learning: %s", " ".join(chosen), conflicts[0])
+        logger.warning("Not using %s for offline learning: %s", listed, conflicts[0])
         return config
     if chosen:
-        logger.info("Offline learning: using %s", " ".join(chosen))
+        logger.info("Offline learning: using %s", listed)
     return candidate
 
 

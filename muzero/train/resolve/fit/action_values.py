@@ -75,7 +75,7 @@ def fit(command: Command) -> Command:
     is_open = getattr(config.env, "previous_action", False) is None and not has_memory
     if is_open and (command.trigger("history") or command.custom_file):
         reason = "the command decides how many frames the agent sees"
-        command = command.insist({"env.previous_action": "false"}, reason)
+        command = command.insist({"env.previous_action": False}, reason)
     if getattr(config.network, "embedding_size", 0) > 0:
         reason = "the bonus needs standardized features instead of a learned latent state"
         command = command.insist({"learner.novelty_bonus": 0.0}, reason)

@@ -47,7 +47,7 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
     for each in all_layouts(2).values():
         command = each.fit_env(command)
 
-    env = describe_env(command.config.env)
+    env = describe_env(command.before_presets.env)
     spec = make_spec(env)
     if getattr(command.composed.env, "num_players", 2) == 1:
         command = command.note("Using env.num_players=2: two players take turns in random play")
