@@ -78,7 +78,7 @@ class TargetsConfig:
     """Off-policy correction of returns. `none` applies no correction. `vtrace` weights each move by
     its probability under the newest stored policy (IMPALA). `retrace` does too, and uses the
     search's Q-value of the move instead of the position's value as the baseline. Both differ from
-    `none` only with reanalyze or with random moves (`selfplay.epsilon`, `exploration`)."""
+    `none` only with reanalyze or with random moves (`selfplay.epsilon`)."""
 
     td_step_age: int | None = limited(None, AT_LEAST_1)
     """Adaptive horizon: a position's return gets one step shorter, down to 1, for every this many

@@ -199,11 +199,6 @@ class SelfPlayConfig:
     """
     max_fork_moves: int = limited(0, AT_LEAST_0)
     """A forked episode deviates within this many moves from the start."""
-    exploration: float = limited(0.0, FRACTION)
-    """Fraction of episodes that are played with random actions, each repeated for a while. They are
-    searched and trained on like any other. For environments that need temporally extended
-    exploration, such as MountainCar.
-    """
     epsilon: float = limited(0.0, Range(0, 1, high_open=True))
     """Probability of a random action in the first environment. The other environments use lower
     values, down to epsilon^8 in the last (Ape-X uses 0.4).

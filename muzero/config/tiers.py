@@ -24,7 +24,7 @@ CORE = {
     "network": "encoder transition size memory target kwargs",
     "search": "num_simulations dynamics max_num_considered_actions num_sampled_actions "
     "normalization value_scale",
-    "selfplay": "num_games exploration opening_fraction max_opening_moves",
+    "selfplay": "num_games opening_fraction max_opening_moves",
     "replay": "capacity min_size samples_per_insert max_env_steps prioritized",
     "targets": "discount td_steps td_lambda bootstrap",
     "learner": "num_steps batch_size num_unroll_steps learning_rate weight_decay value_loss_weight "

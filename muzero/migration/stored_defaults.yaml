@@ -201,7 +201,6 @@ selfplay:
   max_opening_moves: 0
   fork_fraction: 0.0
   max_fork_moves: 0
-  exploration: 0.0
   epsilon: 0.0
   held_action_rate: 0.0
   graph_simulations: 0
@@ -409,4 +408,5 @@ logger:
   progress: auto
   progress_interval_seconds: 5.0
 
-removed: {}
+removed:
+  selfplay.exploration: 0.0

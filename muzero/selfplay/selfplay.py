@@ -31,7 +31,6 @@ from muzero.replay.ownership import with_final_ownership
 from muzero.replay.recorder import Recorder
 from muzero.selfplay.best_episode import BestEpisode
 from muzero.selfplay.epsilon_ladder import EpsilonLadder
-from muzero.selfplay.exploration import Exploration
 from muzero.selfplay.held_actions import HeldActions
 from muzero.selfplay.openings import Openings
 from muzero.selfplay.opponents import NoOpponents
@@ -163,14 +162,12 @@ class SelfPlay:
         self._stack.reset_rows(everyone, self._time_step.frame)
         self.openings = Openings(env.batch_size, config)
         """Tracks which games are still in their opening and need no search."""
-        self._exploration = Exploration(env.batch_size, config.exploration, actions)
         self._ladder = EpsilonLadder(env.batch_size, config.epsilon, actions)
         self._held = HeldActions(env.batch_size, config.held_action_rate or 0.0, spec)
         self.moves = np.zeros(env.batch_size, np.int64)
         """`[B]` moves played in the current episodes."""
         self._scores = np.zeros(env.batch_size, np.float64)  # for player 0
         self.openings.draw(everyone, self._rng)
-        self._exploration.draw(everyone, self._rng)
         self._opponents.seat(everyone)
         if self._planned is not None:
             self._planned.begin(everyone)
@@ -314,10 +311,9 @@ class SelfPlay:
         self, rows: npt.NDArray[np.intp], decision: Decision
     ) -> tuple[ActionArray, npt.NDArray[np.floating] | float]:
         """Replaces some actions `[n]` with random ones; also returns `Segment.behaviour`."""
-        legal, chosen, chances = self._time_step.legal[rows], decision.action, decision.policy
-        for explorer in (self._exploration, self._ladder):
-            chances = explorer.mix(rows, chances, legal)
-            chosen = explorer.replace(rows, chosen, legal, self._rng)
+        legal = self._time_step.legal[rows]
+        chances = self._ladder.mix(rows, decision.policy, legal)
+        chosen = self._ladder.replace(rows, decision.action, legal, self._rng)
         if chances is decision.policy:
             return chosen, AS_POLICY
         made = chances[np.arange(len(rows)), chosen]
@@ -350,7 +346,7 @@ class SelfPlay:
             "scores": self._scores.copy(),
         }
         seats, _ = self._opponents.state()
-        arrays |= self.openings.state() | self._exploration.state() | self._held.state() | seats
+        arrays |= self.openings.state() | self._held.state() | seats
         if self._idle_reward is not None:
             arrays |= self._loops.state()
         if self._outcomes is not None:
@@ -408,7 +404,6 @@ class SelfPlay:
         self._recorder.restore(arrays)
         self._stack.restore(arrays["observation"])
         self.openings.restore(arrays)
-        self._exploration.restore(arrays)
         self._held.restore(arrays)
         self._loops.restore(arrays)
         if self._outcomes is not None:
@@ -459,7 +454,6 @@ class SelfPlay:
             self.moves[ended] = 0
             self._scores[ended] = 0.0
             self.openings.draw(ended, self._rng)
-            self._exploration.draw(ended, self._rng)
             self._opponents.seat(ended)
         self.totals.stalled_steps += has_stalled(self.env.spec, self.moves, self.totals)
         self._time_step = after

@@ -83,9 +83,8 @@ def test_unused_setting_produces_a_warning(change: dict[str, dict[str, Any]], re
     assert warning.startswith(f"{section}.{name}={value} has no effect: {reason}")
 
 
-@pytest.mark.parametrize("mixes", [{"epsilon": 0.4}, {"exploration": 0.1}])
-def test_correction_has_an_effect_with_random_actions(mixes: dict[str, float]) -> None:
-    assert warnings(make_config(targets={"correction": "vtrace"}, selfplay=mixes)) == []
+def test_correction_has_an_effect_with_random_actions() -> None:
+    assert warnings(make_config(targets={"correction": "vtrace"}, selfplay={"epsilon": 0.4})) == []
 
 
 def test_games_are_staggered_only_over_a_known_length() -> None:

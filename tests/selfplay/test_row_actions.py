@@ -121,11 +121,12 @@ def test_reanalyze_replaces_weights_and_actions_together() -> None:
 
 @pytest.mark.medium
 def test_self_play_resumes_bit_for_bit() -> None:
-    _, selfplay, replay = make("selfplay.exploration=0.5")
+    explores = "selfplay.epsilon=0.5", "selfplay.held_action_rate=0.1"
+    _, selfplay, replay = make(*explores)
     fill(selfplay, replay, 100)
     arrays, meta = selfplay.state()
     expected = [segment for _ in range(250) for segment in selfplay.play(0)]
-    _, other, _ = make("selfplay.exploration=0.5")
+    _, other, _ = make(*explores)
     assert other.restore(arrays, meta) is None
     found = [segment for _ in range(250) for segment in other.play(0)]
     assert len(expected) > 0

@@ -143,7 +143,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield ("learner.ownership_loss_weight",), "env.ownership is not set"
     if config.reanalyze.fresh_fraction == 0:
         yield _REANALYZE_ONLY, "reanalyze.fresh_fraction is 0"
-        if config.selfplay.epsilon == 0 and config.selfplay.exploration == 0:
+        if config.selfplay.epsilon == 0:
             reason = "without reanalyze or random actions, the data match the stored policies"
             yield ("targets.correction",), reason
     elif config.reanalyze.searches_samples:

@@ -11,7 +11,6 @@ REQUIRED: dict[str, dict[str, object]] = {
     "every seat has to play the current policy": {
         "selfplay.opening_fraction": 0,
         "selfplay.fork_fraction": 0,
-        "selfplay.exploration": 0,
         "selfplay.epsilon": 0,
         "selfplay.held_action_rate": 0,
         "gatekeeping.interval": 0,
