@@ -35,8 +35,9 @@ SUPPORT_SETTINGS = (
     *("network.value_support_max", "network.value_support_size"),
     *("network.reward_support_max", "network.reward_support_size", "network.support_transform"),
 )
-DERIVED = "board_game"
-"""The layout: how the network reads observations and actions; see `muzero.envs.task`."""
+DERIVED = "layout"
+"""How the network reads observations and actions: the layout's fields under its name, such as
+`grid`, and any `symmetries`. See `muzero.envs.task`."""
 TASK = "task"
 """The `Properties` of the task, from which a new run chose its settings."""
 RANDOM_SCORE = "random_score"

@@ -26,19 +26,21 @@ STEPS_PER_ROUND = "steps_per_round"
 """Entry of `env.interface`: the environment's steps in which every seat can move once."""
 STANDARDIZES = "standardizes"
 """Entry of `env.interface`: whether the network standardizes observations."""
+COUNTS_MOVES = "counts_moves"
+"""Entry of `env.interface` that no new run sets; see `counts_moves`."""
 _BITS = 2**64 - 1
 
 
 def counts_moves(config: EnvConfig) -> bool:
-    """Returns whether this is an older run, whose limits count moves instead of steps.
+    """Returns whether the run's limits count moves instead of steps.
 
     Such a run also bootstraps truncated seats without their final observations.
     """
-    return config.interface is not None and STEPS_PER_ROUND not in saved_interface(config)
+    return bool(saved_interface(config).get(COUNTS_MOVES))
 
 
 def standardizes(config: EnvConfig) -> bool:
-    """Returns whether the network standardizes observations. Those of older runs do not."""
+    """Returns whether the network standardizes observations."""
     if config.interface is None:
         return isinstance(config, GymConfig)
     return bool(saved_interface(config).get(STANDARDIZES))

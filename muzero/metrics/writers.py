@@ -18,6 +18,7 @@ from muzero.config.schema import LoggerConfig
 from muzero.host.durable import replace_file
 from muzero.host.extras import install_extra
 from muzero.metrics.png import encode_png
+from muzero.migration.files import unsaved_wandb_id
 
 logger = logging.getLogger(__name__)
 
@@ -114,8 +115,7 @@ def _wandb_id(run_dir: Path, name: str, *, is_resumed: bool) -> str:
     file = run_dir / _WANDB_ID
     if is_resumed and file.is_file():
         return file.read_text(encoding="utf-8").strip()
-    # Earlier versions used the name as the id, and wrote no file.
-    run_id = name if is_resumed and (run_dir / "wandb").is_dir() else secrets.token_hex(8)
+    run_id = (unsaved_wandb_id(run_dir, name) if is_resumed else None) or secrets.token_hex(8)
     replace_file(file, f"{run_id}\n".encode())
     return run_id
 

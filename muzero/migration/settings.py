@@ -9,6 +9,8 @@ from typing import Any
 
 import yaml
 
+from muzero.migration.interface import migrate_interface
+
 logger = logging.getLogger(__name__)
 
 VERSION_KEY = "config_version"
@@ -57,10 +59,11 @@ def migrate(saved: Mapping[str, Any], source: Path) -> Settings:
     Raises:
         ValueError: The version is unknown, or a section does not hold settings.
     """
-    version_of(saved, source)
+    version = version_of(saved, source)
     settings = {name: value for name, value in saved.items() if name != VERSION_KEY}
     settings = _with_stored_defaults(settings)
     _drop_removed(settings, source)
+    settings["env"]["interface"] = migrate_interface(settings["env"], version)
     return settings
 
 

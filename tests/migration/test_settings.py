@@ -18,7 +18,9 @@ from muzero.config.differences import NOT_SAVED
 from muzero.config.downloaded import MARKER
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.store import load_config, plain_settings, save_config
+from muzero.envs.interface import saved_interface, saved_layout
 from muzero.host.builtin_agents import DIRECTORY
+from muzero.layouts.registry import BUILT_IN
 from muzero.migration import settings
 from muzero.migration.settings import VERSION, VERSION_KEY, migrate, stored_defaults, with_version
 
@@ -118,8 +120,10 @@ def test_changed_defaults_change_no_setting_that_a_run_lacks(run, change_default
     assert asdict(load_config(run)) == before
 
 
-@pytest.mark.medium
-def test_changed_defaults_change_no_released_run_or_included_agent(tmp_path, change_defaults):
+@pytest.fixture(scope="module")
+def stored(tmp_path_factory):
+    """The config of every released run and included agent, and of a download, by directory."""
+    tmp_path = tmp_path_factory.mktemp("stored")
     for path in ARCHIVES:
         with tarfile.open(path) as archive:
             for member in archive:
@@ -133,10 +137,40 @@ def test_changed_defaults_change_no_released_run_or_included_agent(tmp_path, cha
     (downloaded / MARKER).touch()
     runs = [path.parent for root in (tmp_path, DIRECTORY) for path in root.rglob("config.yaml")]
     assert len(runs) > 40
+    return {run: load_config(run) for run in runs}
 
-    before = [asdict(load_config(run)) for run in runs]
+
+@pytest.mark.medium
+def test_changed_defaults_change_no_released_run_or_included_agent(stored, change_defaults):
     change_defaults()
-    assert [asdict(load_config(run)) for run in runs] == before
+    for run, before in stored.items():
+        assert asdict(load_config(run)) == asdict(before), run
+
+
+@pytest.mark.medium
+def test_stored_layouts_take_no_field_from_the_defaults_of_their_class(stored):
+    names = set()
+    for run, config in stored.items():
+        entries = saved_interface(config.env)
+        assert "board_game" not in entries
+        if layout := saved_layout(config.env):
+            names.add(layout.name)
+            assert entries["layout"][layout.name].keys() == layout.to_plain().keys(), run
+    assert names == set(BUILT_IN)
+
+
+@pytest.mark.parametrize("text", ["{", "[]", '{"board_game": 1}', '{"board_game": {"table": 1}}'])
+def test_damaged_interface_is_left_for_its_reader_to_report(text):
+    assert migrate({"env": {"interface": text}}, Path())["env"]["interface"] == text
+
+
+def test_key_names_in_a_migrated_interface_stay_text(run):
+    def make_old(saved):
+        del saved[VERSION_KEY]
+        saved["env"]["interface"] = r'{"agents": ["\u0024{seed}"]}'
+
+    edit(run, make_old)
+    assert saved_interface(load_config(run).env) == {"agents": ["${seed}"]}
 
 
 def test_checkpoint_copy_is_migrated_like_the_file(run):

@@ -1,6 +1,6 @@
 """Training and evaluation count the same rewards, and limits count the environment's steps."""
 
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import numpy as np
 import pytest
@@ -12,6 +12,7 @@ from muzero.envs.interface import with_interface
 from muzero.envs.registry import describe_env, make_env, why_seats
 from muzero.envs.seats import STEPS_PER_ROUND
 from muzero.evaluation.seats.matches import play_deals, uniform
+from muzero.migration.interface import migrate_interface
 from muzero.replay.seat_recorder import SeatRecorder
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation import evaluator
@@ -138,9 +139,12 @@ def test_limits_count_the_environments_steps(config, num_moves, returns):
 
 
 def test_an_older_run_keeps_counting_moves():
-    older = with_interface(quirk("Game", max_episode_steps=4), spec=None)
-    assert first_game(older) == (4, [2, 4])
-    assert first_game(with_interface(older, **{STEPS_PER_ROUND: 1})) == (8, [4, 8])
+    def loaded(**entries):
+        config = with_interface(quirk("Game", max_episode_steps=4), spec=None, **entries)
+        return replace(config, interface=migrate_interface(asdict(config), version=0))
+
+    assert first_game(loaded()) == (4, [2, 4])
+    assert first_game(loaded(**{STEPS_PER_ROUND: 1})) == (8, [4, 8])
 
 
 def test_restore_keeps_the_distance_to_the_limit():
