@@ -13,6 +13,7 @@ import numpy.typing as npt
 from muzero.config.environments import EnvConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, EnvSpec, IntArray
+from muzero.host.advice import with_advice
 
 NUM_PROBE_GAMES = 32
 """Number of random games played to measure what a game does not declare."""
@@ -68,11 +69,12 @@ def check_turns(spec: EnvSpec, before: IntArray, after: IntArray, ended: BoolArr
         return
     again = (after == before) & ~ended
     if again.any():
-        raise ValueError(
+        error = ValueError(
             f"{spec.name}: player {after[np.argmax(again)]} is to move twice in a row, though "
             "env.turn_order says that turns alternate (inferred from random games if it is auto); "
             "set env.turn_order=repeated in a new run, which init_from= can give trained weights"
         )
+        raise with_advice(error, "env.turn_order=repeated")
 
 
 def check_batch_size(spec: EnvSpec, saved: int, batch_size: int) -> None:

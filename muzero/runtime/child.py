@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, Self
 
 from muzero.config.schema import Config
 from muzero.envs.gym.registered import share_registration
+from muzero.host.advice import advice_of, with_advice
 from muzero.host.second_process import import_path
 from muzero.host.user_code import passed_through_user_code
 from muzero.runtime.assembly.devices import configure_torch
@@ -30,6 +31,11 @@ _COMMAND = (  # signals first: the last import takes seconds
 
 class ChildDied(RuntimeError):
     """A child has exited unexpectedly, or was killed because it stopped responding."""
+
+    def __init__(self, reason: str, advice: str | None = None) -> None:
+        super().__init__(f"{reason}; {advice}" if advice else reason)
+        self.reason = reason
+        """What has happened, without the advice, which is of no use if the child is restarted."""
 
 
 class ChildTraceback(Exception):
@@ -165,12 +171,11 @@ class Child:
         if isinstance(error, BlockingIOError):  # the socket's timeout
             self._end(at_once=True)
             return ChildDied(
-                f"{self._who}'s process stopped responding and was killed; {self._advice}"
+                f"{self._who}'s process stopped responding and was killed", self._advice
             )
         self._end(at_once=False)
-        return ChildDied(
-            f"{self._who}'s process died (exit code {self._process.returncode}); {self._advice}"
-        )
+        code = self._process.returncode
+        return ChildDied(f"{self._who}'s process died (exit code {code})", self._advice)
 
 
 def _set_timeout(connection: socket.socket, seconds: float) -> None:
@@ -191,6 +196,7 @@ class Failure(NamedTuple):
     is_user_error: bool
     text: str
     traceback: str
+    advice: str | None
 
     @classmethod
     def of(cls, error: Exception) -> Self:
@@ -198,7 +204,7 @@ class Failure(NamedTuple):
         # A wrong setting needs no traceback; a decoding error or a fault in custom code does.
         is_user_error = type(error) is ValueError and not passed_through_user_code(error)
         text = str(error) if is_user_error else f"{type(error).__name__}: {error}"
-        return cls(is_user_error, text, traceback.format_exc())
+        return cls(is_user_error, text, traceback.format_exc(), advice_of(error))
 
     def as_error(self, who: str) -> Exception:
         """Returns the exception to raise in the parent."""
@@ -206,7 +212,7 @@ class Failure(NamedTuple):
         if self.is_user_error:
             error = ValueError(self.text)
         error.__cause__ = ChildTraceback(self.traceback)
-        return error
+        return with_advice(error, self.advice)
 
 
 def serve(file_descriptor: int, module: str, niceness: int) -> None:

@@ -14,7 +14,7 @@ from muzero.config.checks.effect import warnings
 from muzero.config.compose import Composer
 from muzero.config.overrides import with_adapter, with_frames_recipe, with_recipe
 from muzero.config.schema import Config
-from muzero.config.store import folder_name, load_config, new_run_hint, parse_override, save_config
+from muzero.config.store import folder_name, load_config, parse_override, save_config
 from muzero.config.validate import check
 from muzero.envs.named_objects import is_anonymous, name_of
 from muzero.host import user_code
@@ -27,7 +27,7 @@ from muzero.storage.first_start import FirstStart
 from muzero.storage.lock import RunLock
 from muzero.storage.runs import run_folder
 from muzero.train.env_argument import check_env_argument, reject_environment
-from muzero.train.preparation import prepare, resume_hint
+from muzero.train.preparation import new_run_hint, prepare, resume_hint
 from muzero.train.resolve.order import Resolver
 
 logger = logging.getLogger(__name__)

@@ -8,9 +8,12 @@ from typing import TYPE_CHECKING
 from muzero.config.algorithms import algorithm_of
 from muzero.config.differences import differences
 from muzero.config.environments import GymConfig
+from muzero.config.new_run import new_run_command
 from muzero.config.schema import Config
+from muzero.config.store import CONFIG_FILE, history, save_changes
 from muzero.config.validate import check
 from muzero.envs.registry import has_two_players, make_game
+from muzero.host.advice import advice_of
 from muzero.host.engine_command import PREFIXES, PYTHON, is_gnubg
 from muzero.host.literal import command_line
 from muzero.host.log_file import DETAIL
@@ -38,7 +41,6 @@ def prepare(config: Config) -> "Runtime":
     """
     _precompile(config)
     # These take seconds to import, which would slow down `--help`.
-    from muzero.config.store import CONFIG_FILE, save_changes
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.custom_network import check_custom_network
     from muzero.runtime.device_check import check_device
@@ -180,10 +182,18 @@ def _further_targets(checkpoint: "Checkpoint", builder: "Builder") -> str | None
     )
 
 
+def new_run_hint(run_dir: Path, error: BaseException) -> str | None:
+    """Returns how to follow an error's advice if a resumed run would reject it, otherwise None."""
+    if (advice := advice_of(error)) is None or not (run_dir / CONFIG_FILE).is_file():
+        return None
+    command = new_run_command(run_dir, history(run_dir), [advice])
+    start = f"A resumed run cannot take {advice}, so start a"
+    return f"{start} new one" if command is None else f"{start}\nnew run:   {command}"
+
+
 def resume_hint(run_dir: Path, error: BaseException | None = None) -> str:
     """Returns a message that says how to continue after an error, and how to follow its advice."""
     from muzero.checkpoint import CheckpointManager
-    from muzero.config.store import new_run_hint
 
     steps = CheckpointManager(run_dir / "checkpoints", owner=False).steps()
     new_run = None if error is None else new_run_hint(run_dir, error)

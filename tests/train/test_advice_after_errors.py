@@ -1,7 +1,10 @@
 """Advice that a resumed run rejects comes with a command that works as it is printed."""
 
+import multiprocessing
+import pickle
 import re
 import shlex
+from contextlib import closing
 from pathlib import Path
 
 import gymnasium
@@ -11,11 +14,15 @@ from gymnasium import spaces
 
 import muzero
 from muzero.config.compose import compose
-from muzero.config.store import load_config, new_run_hint, save_config
+from muzero.config.store import load_config, save_config
 from muzero.envs.adapter_checks import check_turns
 from muzero.envs.base import EnvSpec
 from muzero.envs.gym.info import InfoReader
-from muzero.train.preparation import resume_hint
+from muzero.envs.registry import make_env
+from muzero.host.advice import advice_of, with_advice
+from muzero.runtime.child import Failure
+from muzero.runtime.fleet.health import Failures, RoleFailed
+from muzero.train.preparation import new_run_hint, resume_hint
 
 QUIET = (
     *("debug=smoke", "logger.progress=none", "logger.tensorboard=false"),
@@ -45,6 +52,13 @@ class Surprise(gymnasium.Env):
             info["b"] = 2.0
         reward = float(action) if self.time == 4 else 0.0
         return np.array([self.time], np.float32), reward, self.time == 4, False, info
+
+
+class LatePlayer(Surprise):
+    """Has a second player only in subprocesses, where no check before training sees it."""
+
+    def __init__(self):
+        super().__init__("second_move" if multiprocessing.parent_process() else None)
 
 
 class StartSurprises(muzero.Callback):
@@ -114,17 +128,41 @@ def test_hint_replaces_the_resume_command(run, fail, advice):
         fail()
     assert printed_command(resume_hint(run, raised.value))[-1] == advice
     (run / "checkpoints" / "step_000000005").mkdir(parents=True)
-    hint = resume_hint(run, RuntimeError(f"worker 3 failed: {raised.value}"))
+    hint = resume_hint(run, pickled(Failure.of(raised.value)).as_error("self-play"))
     assert printed_command(hint)[-2:] == [advice, f"init_from={run}"]
     assert "resume=" not in hint
 
 
-@pytest.mark.parametrize(
-    "message",
-    ["set env.max_restarts=10", "set search.dynamics=learned", "env.num_players=2 needs to_play"],
-)
-def test_other_errors_get_no_new_run(run, message):
-    assert new_run_hint(run, ValueError(message)) is None
+def pickled(value):
+    return pickle.loads(pickle.dumps(value))
+
+
+def test_advice_survives_the_failure_of_a_ray_actor():
+    from ray.exceptions import RayTaskError
+
+    cause = with_advice(ValueError("a second move"), "env.turn_order=repeated")
+    sent = pickled(RayTaskError("play", "Traceback ...", cause))
+    with pytest.raises(RoleFailed) as raised:
+        try:
+            raise sent.as_instanceof_cause()
+        except RayTaskError as error:
+            Failures("worker 3", limit=1).note(str(error))
+    assert advice_of(raised.value) == "env.turn_order=repeated"
+
+
+@pytest.mark.medium
+@pytest.mark.filterwarnings("ignore:.*ERROR")  # Gymnasium logs the error as a warning
+def test_advice_survives_the_subprocess_of_an_environment():
+    settings = ["env=gym", "env.id=Late", f"env.factory={__name__}:LatePlayer"]
+    config = compose([*settings, "env.num_players=1", "env.vectorization=async"])
+    with closing(make_env(config.env, 1)) as env, pytest.raises(ValueError) as raised:
+        env.reset(seed=0)
+        env.step(np.zeros(1, np.int64))
+    assert advice_of(raised.value) == "env.num_players=2"
+
+
+def test_text_of_an_error_is_not_taken_for_advice(run):
+    assert new_run_hint(run, ValueError("my game says: set env.num_players=2")) is None
 
 
 @pytest.mark.parametrize(
@@ -143,7 +181,7 @@ def test_rejected_change_names_the_command_of_a_new_run(run, given, expected):
 
 def test_game_that_needs_seats_starts_without_the_weights(run):
     (run / "checkpoints" / "step_000000005").mkdir(parents=True)
-    hint = new_run_hint(run, ValueError("it is not zero-sum, or set env.seats=true; with ..."))
+    hint = new_run_hint(run, with_advice(ValueError("it is not zero-sum"), "env.seats=true"))
     assert printed_command(hint)[-1] == "env.seats=true"
 
 

@@ -29,6 +29,7 @@ from muzero.envs.gym.running_statistics import running_statistics
 from muzero.envs.gym.spaces import SpaceChanges, describe_space, key_order
 from muzero.envs.interface import changed_error, changed_warning, reading_interface, saved_interface
 from muzero.envs.states import RunningEnv
+from muzero.host.advice import with_advice
 
 Observation = npt.NDArray[Any]
 Info = dict[str, Any]
@@ -414,8 +415,10 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         player = info.get("to_play")
         if player is not None:
             if int(player) not in range(1 + self._two_players):
-                hint = "needs env.num_players=2" if player == 1 else _PLAYER_NUMBERS
-                raise ValueError(f'{self.name}: info["to_play"]={player} {hint}')
+                setting = "env.num_players=2" if player == 1 else None
+                hint = f"needs {setting}" if setting else _PLAYER_NUMBERS
+                error = ValueError(f'{self.name}: info["to_play"]={player} {hint}')
+                raise with_advice(error, setting)
             kept["to_play"] = int(player)
         elif self._two_players and not terminated:
             detail = ", including a truncation, where the value is that of the next player"

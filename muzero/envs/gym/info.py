@@ -9,6 +9,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.base import FloatArray, InfoShapes
+from muzero.host.advice import with_advice
 
 INFO = "info_targets"
 """The entry of an adapted environment's `info` that holds the selected values."""
@@ -74,11 +75,12 @@ def _entry(
 ) -> npt.NDArray[np.float32]:
     if key not in info:
         others = ",".join(each for each in keys if each != key)
-        raise ValueError(
+        error = ValueError(
             f"{name}: env.info_keys names {key!r}, but the info of step() {where} has only the "
             f"keys {list(info)}. Return it from every step, including an episode's last, or remove "
             f"it from env.info_keys: set env.info_keys=[{others}]"
         )
+        raise with_advice(error, f"env.info_keys=[{others}]")
     value: npt.NDArray[np.float32] | None
     try:
         with np.errstate(over="ignore"):

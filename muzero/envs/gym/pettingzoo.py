@@ -20,6 +20,7 @@ from gymnasium.envs.registration import EnvSpec, load_env_creator
 from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.internals import all_layers
 from muzero.envs.gym.pettingzoo_rewards import NotZeroSum, RewardRecord, is_zero_sum
+from muzero.host.advice import with_advice
 
 _GAME_MODULE = re.compile(r"[A-Za-z]\w*_v\d+")
 _FACTORIES = ("env", "raw_env", "parallel_env")
@@ -175,11 +176,12 @@ class AECAdapter(gymnasium.Env[Any, Any]):
         before, self._record = self._record, self._record.updated(game, self._players)
         rewards = self._record.since(before, mover)
         if not is_zero_sum(rewards):
-            raise NotZeroSum(
+            error = NotZeroSum(
                 "the game is not zero-sum: a move gave the rewards "
                 f"{dict(zip(self._players, rewards, strict=True))}. Give each player the negative "
                 "of the other's reward, or set env.seats=true"
             )
+            raise with_advice(error, "env.seats=true")
         terminated = any(game.terminations.values())
         truncated = any(game.truncations.values())
         observation, info = self._observe()
