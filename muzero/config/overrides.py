@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 
 from muzero.config.dependent import SCHEMA
-from muzero.config.legacy import FRAMES_SETTINGS, listed
+from muzero.config.legacy import listed
 from muzero.config.networks import SIZES
 from muzero.config.schema import ENVS, NETWORKS, Config
 from muzero.config.sources import read_yaml
@@ -47,7 +47,7 @@ def check_overrides(
     Raises:
         ValueError: A setting or an option does not exist, or a value is invalid.
     """
-    arguments = with_frames_recipe(with_adapter(list(map(quote_folder, arguments))))
+    arguments = with_adapter(list(map(quote_folder, arguments)))
     groups = config_groups()
     if message := (
         explain_unknown(arguments, groups=[*groups, _SIZE_GROUP])
@@ -145,14 +145,6 @@ def with_adapter(arguments: Sequence[str]) -> list[str]:
         if any(argument.startswith(setting) for argument in arguments):
             return [adapter, *arguments]
     return list(arguments)
-
-
-def with_frames_recipe(arguments: list[str]) -> list[str]:
-    """Replaces the recipe `othello` by its released form, if a setting needs predicted frames."""
-    given = _given(arguments)
-    if given.get("experiment") != "othello" or given.keys().isdisjoint(FRAMES_SETTINGS):
-        return arguments
-    return ["experiment=othello_frames" if "experiment" in _given([x]) else x for x in arguments]
 
 
 def _given(arguments: Sequence[str]) -> dict[str, str]:

@@ -12,7 +12,7 @@ from omegaconf import OmegaConf
 
 from muzero.config.checks.effect import warnings
 from muzero.config.compose import Composer
-from muzero.config.overrides import with_adapter, with_frames_recipe, with_recipe
+from muzero.config.overrides import with_adapter, with_recipe
 from muzero.config.schema import Config
 from muzero.config.store import folder_name, load_config, parse_override, save_config
 from muzero.config.validate import check
@@ -54,7 +54,7 @@ def train(
         bind_to_resumed_run(config, env=env, network=network)
         return _resume(run_dir, config, settings, listeners)
     named = [*env_settings(env, settings), *network_settings(network, settings)]
-    settings = with_frames_recipe(with_adapter(with_recipe([*named, *settings])))
+    settings = with_adapter(with_recipe([*named, *settings]))
     composer = Composer(settings)
     config = composer.config({})
     run_dir = Path(given["run_dir"] or _new_folder(config))

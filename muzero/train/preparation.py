@@ -18,7 +18,6 @@ from muzero.host.engine_command import PREFIXES, PYTHON, is_gnubg
 from muzero.host.literal import command_line
 from muzero.host.log_file import DETAIL
 from muzero.host.machine import usable_cores
-from muzero.train.resolve.order import adapt, complete
 from muzero.train.saved_settings import compare_settings
 
 if TYPE_CHECKING:
@@ -27,8 +26,6 @@ if TYPE_CHECKING:
     from muzero.network.base import MuZeroNetwork
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.launch import Runtime
-
-__all__ = ["adapt", "complete", "prepare", "resume_hint"]  # release 7aa07f9 had all four here
 
 logger = logging.getLogger(__name__)
 

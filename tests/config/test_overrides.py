@@ -17,14 +17,6 @@ def test_settings_may_surround_an_option() -> None:
     assert options_first(["--info", "seed=1"]) == ["--info", "seed=1"]  # its value may be left out
 
 
-@pytest.mark.parametrize("name", ["transition_size", "scan_size", "region_planes"])
-def test_setting_of_predicted_frames_selects_their_recipe(name) -> None:
-    setting = f"network.{name}=2"
-    expected = compose(["experiment=othello_frames", setting]).network
-    assert compose(["experiment=othello", setting]).network == expected
-    assert compose(["experiment=othello"]).network.transition_size == 0
-
-
 def test_default_recipe_is_used_without_an_environment() -> None:
     assert with_recipe(["seed=1"]) == ["experiment=tictactoe", "seed=1"]
     for named in ("env=hex", "env.game=hex", "env.id=X-v0", "experiment=hex", "resume=x"):
