@@ -7,7 +7,7 @@ import lzma
 import zlib
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 import zstandard
 
@@ -46,7 +46,7 @@ class _ZstandardReader(io.RawIOBase):
         super().close()
 
 
-_OPENERS: dict[str, Callable[[Path], io.BufferedIOBase]] = {
+_OPENERS: dict[str, Callable[[Path], Any]] = {
     ".gz": gzip.GzipFile,
     ".bz2": bz2.BZ2File,
     ".xz": lzma.LZMAFile,
@@ -54,7 +54,7 @@ _OPENERS: dict[str, Callable[[Path], io.BufferedIOBase]] = {
 }
 
 
-def open_decompressed(path: Path) -> io.BufferedIOBase:
+def open_decompressed(path: Path) -> BinaryIO:
     """Opens a file for reading, and decompresses it according to its suffix."""
     opener = _OPENERS.get(path.suffix.lower())
     return opener(path) if opener else path.open("rb")
