@@ -2,7 +2,7 @@
 
 import math
 from dataclasses import replace
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import numpy.typing as npt
@@ -23,6 +23,7 @@ from mcts.base import (
 from mcts.certainty import choose_certain
 from mcts.checks import check_integers, check_root_fault, check_roots, check_shape
 from mcts.policies import SearchSettings
+from mcts.records import Trees
 from mcts.rule import RuleCalls
 from mcts.threads import MIN_ROWS_PER_THREAD, RowThreads
 from mcts.tree import Tree, narrowest_dtype
@@ -244,13 +245,13 @@ class Search:
         settings = self.settings
         if settings.winning_return is None:
             return output
-        winning = float(self._dtype.type(settings.winning_return))
+        winning = float(np.array(settings.winning_return, self._dtype))
         tolerance = winning * max(settings.win_tolerance, ROUNDING)
         margin = math.inf if settings.win_is_highest else winning * ESTIMATE_MARGIN
         num_nodes = settings.num_simulations + 1
         best = output.best_action.astype(np.int32)
         choose_certain(
-            self.tree.arrays,
+            cast(Trees, self.tree.arrays),
             (winning, tolerance, margin),
             settings.win_tolerance > 0,
             self._has_chance,
