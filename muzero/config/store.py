@@ -39,10 +39,6 @@ ENV_ARGUMENTS = (
 )
 """Settings that may differ from training when an agent plays, if the saved interface still fits."""
 CONFIG_FILE = "config.yaml"
-_ADVICE = re.compile(
-    rf"\b(?:[Ss]et|needs) (?P<override>(?P<key>(?:{'|'.join(FIXED_SECTIONS)})\.\w+)"
-    r"=(?:\[[^\]\s]*\]|[\w.-]*\w))"
-)
 _CHECKPOINT_COPY = "config.json"
 
 
@@ -176,24 +172,6 @@ def history(run_dir: str | Path) -> list[str]:
     return [
         line.removeprefix("# ") for line in takewhile(lambda line: line.startswith("# "), lines)
     ]
-
-
-def new_run_hint(run_dir: Path, error: BaseException) -> str | None:
-    """Returns how to follow an error's advice if a resumed run would reject it, otherwise None.
-
-    Advice has the form `set env.turn_order=repeated`. It is read from the message, which is all
-    that remains of an error in another process.
-    """
-    advice = [
-        found["override"]
-        for found in _ADVICE.finditer(str(error))
-        if found["key"] not in NEVER_FIXED
-    ]
-    if not advice or not (run_dir / CONFIG_FILE).is_file():
-        return None
-    command = new_run_command(run_dir, history(run_dir), advice[:1])
-    start = f"A resumed run cannot take {advice[0]}, so start a"
-    return f"{start} new one" if command is None else f"{start}\nnew run:   {command}"
 
 
 def is_fixed(key: str) -> bool:
