@@ -205,7 +205,7 @@ selfplay:
   held_action_rate: 0.0
   graph_simulations: 0
   familiar_count: null
-  allow_misreading: false
+  allow_misreading: true
   segment_length: 200
   weights_interval: 1
 
@@ -254,7 +254,7 @@ learner:
   weight_decay: 0.0001
   max_gradient_norm: 5.0
   value_loss: cross_entropy
-  allow_clamping: false
+  allow_clamping: true
   value_loss_weight: 0.25
   reward_loss_weight: 1.0
   policy_loss_weight: 1.0
