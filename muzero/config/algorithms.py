@@ -83,6 +83,8 @@ class Algorithm:
     """Whether a config trains with it. Runs save only settings, and not the name."""
     fit: str
     """Takes a new run's `Command`, and adds the settings that suit its task and budget."""
+    requirements: str | None = None
+    """Takes a new run's `Command`, and returns what it must meet to get the algorithm unnamed."""
     factories: Factories = Factories()
     lacks: Mapping[tuple[str, ...], str] = field(default_factory=dict)
     """The `FEATURES` that it does not support, and why."""
@@ -161,6 +163,7 @@ _ROWS = (
         example="env=gym env.id=CartPole-v1",
         is_used=lambda config: config.network.has_action_values,
         fit="muzero.train.resolve.fit.action_values:fit",
+        requirements="muzero.train.resolve.fit.action_values:requirements",
         factories=Factories(onnx="muzero.deploy.onnx:action_value_files"),
         lacks={
             ("rules", *_REANALYZE): "it learns no targets from a search",
@@ -190,6 +193,7 @@ _ROWS = (
             config.network.has_entities or transition_of(config.network) == "changes"
         ),
         fit="muzero.train.resolve.fit.muzero:fit",
+        requirements="muzero.train.resolve.fit.muzero:requirements",
         lacks={("codes", "losses"): "network.transition=changes has no learned latent state"},
         borrows=("codes", "losses"),
         alternative="network.transition=latent",

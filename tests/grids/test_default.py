@@ -49,7 +49,7 @@ def test_the_algorithm_of_a_command(command, algorithm):
         (odd("real"), "need over 64 binary planes"),
         ((*WALK, "network.hidden_sizes=[32]"), "the command sets network.hidden_sizes"),
         ((*WALK, "learner.novelty_bonus=2"), "the command sets learner.novelty_bonus"),
-        ((*WALK, "search.pipelined=true"), "search.pipelined is True"),
+        ((*WALK, "search.pipelined=true"), "the command sets search.pipelined=true"),
     ],
 )
 def test_the_log_says_why_a_grid_keeps_action_values(command, reason, caplog):

@@ -57,7 +57,7 @@ def test_supported_setting_changes_only_itself(task, setting, changed):
         (CARTPOLE, "network.latent_size=8", "network.latent_size=8"),
         (CARTPOLE, "data_efficient=vector", "data_efficient=vector"),
         (CARTPOLE, "search.dynamics=rules", "search.dynamics=rules"),
-        (CARTPOLE, "learner.num_unroll_steps=5", "learner.num_unroll_steps is 5"),
+        (CARTPOLE, "learner.num_unroll_steps=5", "learner.num_unroll_steps=5"),
         ("seed=1", "env=cartpole", "env=cartpole"),
         (BOARD, "network.latent_size=8", "network.latent_size=8"),
         (BOARD, "network=resnet", "network=resnet"),

@@ -36,6 +36,7 @@ def compositions(monkeypatch):
         f"{CARTPOLE} network.size=small",
         f"{CARTPOLE} algorithm=latent replay.max_env_steps=4000",
         "env=gym env.id=tests.grids.games:GridWalk-v0",
+        f"{BOARD} learner.latent_loss_weight=1",
         "env=open_spiel env.game=kuhn_poker",
     ],
 )

@@ -1,6 +1,7 @@
 """Checks of a run with `algorithm=muzero`, whose value head depends on the number of players."""
 
 from collections.abc import Iterator
+from operator import attrgetter
 
 from muzero.config.checks.model import Unused
 from muzero.config.checks.problem import Problem
@@ -14,29 +15,30 @@ IMAGINATION = (
     *("reanalyze.imagined_epsilon", "reanalyze.imagined_revisit_cost", "reanalyze.recent_fraction"),
 )
 """The settings of `reanalyze.positions=imagined`."""
-_OF_STORED_TARGETS = (
+OF_STORED_TARGETS = (
     *("targets.bootstrap", "targets.correction", "targets.td_step_age", "targets.td_lambda_warmup"),
     *("targets.search_value_age", "targets.imitation_weight", "search.root_value"),
 )
-_OF_UNROLLS = (
+OF_UNROLLS = (
     *("learner.num_unroll_steps", "learner.value_loss", "learner.root_loss_weight"),
     *("learner.next_observations", "learner.max_shift", "learner.intensity_noise"),
     *("network.entropy_bonus", "network.norm", "env.info_keys", "env.stochastic"),
 )
+SINGLE_PLAYER = {
+    "search.pipelined": False,
+    "search.num_sampled_actions": None,
+    "selfplay.reuse_subtree": False,
+    "league.folder": None,
+}
+"""The only value of these settings that a single-player layout supports."""
 
 
 def problems(config: Config) -> Iterator[Problem]:
     """Yields each setting that a single-player layout does not support."""
     if not config.network.has_entities:
         return
-    for name, value, needed in (
-        ("network.transition", config.network.transition, "changes"),
-        ("search.pipelined", config.search.pipelined, False),
-        ("search.num_sampled_actions", config.search.num_sampled_actions, None),
-        ("selfplay.reuse_subtree", config.selfplay.reuse_subtree, False),
-        ("league.folder", config.league.folder, None),
-    ):
-        if value not in (None, needed):
+    for name, needed in {"network.transition": "changes", **SINGLE_PLAYER}.items():
+        if (value := attrgetter(name)(config)) not in (None, needed):
             fix = "null" if needed is None else str(needed).lower()
             yield Problem(
                 name,
@@ -94,13 +96,13 @@ def unused(config: Config) -> Unused:
     """Yields the settings that have no effect, with the reason."""
     yield ("network.stem",), "network.transition is changes"
     if config.network.has_entities:
-        yield _OF_UNROLLS, "a single-player layout learns from single steps of exact states"
+        yield OF_UNROLLS, "a single-player layout learns from single steps of exact states"
     if config.network.num_latent_steps:
         yield COUPLINGS["motion"].triggers, "network.latent_steps is above 0"
     else:
         yield ("network.view_channels",), "network.latent_steps is 0"
     if config.reanalyze.imagines:
-        yield _OF_STORED_TARGETS, "reanalyze.positions is imagined"
+        yield OF_STORED_TARGETS, "reanalyze.positions is imagined"
     else:
         yield IMAGINATION, "reanalyze imagines no episodes"
 

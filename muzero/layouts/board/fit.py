@@ -54,7 +54,7 @@ def fit_network(command: Command) -> Command:
         pooling = {f"network.{x}": getattr(source and source.network, x, True) for x in _POOLING}
         return command.choose(pooling, "the network reads a board")
     if "network" in command.given:
-        return command.reject("network")
+        return command
 
     reason = "the actions are played on a board"
     if source is not None:

@@ -145,9 +145,8 @@ class Counts(Layout):
             raise Unsuitable(
                 "counts do not show the passes that end a game; add their number to the observation"
             )
-        command = command.reject("env.ownership")
         if command.given.get("network", "mlp") != "mlp":
-            return command.reject("network")
+            return command
         settings: dict[str, Any] = {"network.transition": "changes"}
         if command.composed.network.size is None:
             source = source_config(command.composed)

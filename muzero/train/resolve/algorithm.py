@@ -7,18 +7,15 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import NamedTuple
 
-from muzero.config.algorithms import ALGORITHMS, algorithm_of, unused_by_algorithm
-from muzero.config.checks.model import unused_by_model
-from muzero.config.overrides import missing_settings
+from muzero.config.algorithms import ALGORITHMS, algorithm_of
+from muzero.config.checks.problem import Problem
 from muzero.config.schema import Config
 from muzero.config.store import config_dir
 from muzero.config.validate import problems
-from muzero.envs.interface import DERIVED, saved_interface, with_derived
-from muzero.envs.registry import describe_env, has_two_players, make_spec, why_seats
+from muzero.envs.interface import DERIVED, saved_interface
+from muzero.envs.registry import has_two_players, make_spec, why_seats
 from muzero.envs.task.detection import layout_advice, why_no_layout
-from muzero.network.checks import network_problems
 from muzero.network.custom import is_layout
-from muzero.runtime.assembly.networks import network_spec
 from muzero.train.resolve.command import (
     Choice,
     Command,
@@ -27,8 +24,10 @@ from muzero.train.resolve.command import (
     group_settings,
     source_config,
     value_of,
+    with_values,
 )
 from muzero.train.resolve.recorded import source_runs
+from muzero.train.resolve.requirements import why_unmet
 
 logger = logging.getLogger(__name__)
 
@@ -43,25 +42,8 @@ class Candidate(NamedTuple):
 
     name: str
     reason: str
-    borrows: bool = False
-    """Whether it keeps its settings, but learns a latent model."""
     why_not_muzero: str | None = None
     """What the task's spaces lack for `algorithm=muzero`, and the remedy."""
-
-
-class Attempt(NamedTuple):
-    """A command that has been fitted to a candidate, and what speaks against the result."""
-
-    command: Command
-    invalid: dict[str, str]
-    ignored: dict[str, str]
-    """Both have a clause for each setting."""
-
-    def is_worse_than(self, other: "Attempt") -> bool:
-        """Returns whether it objects to all that `other` does, and to more."""
-        if self.invalid.keys() != other.invalid.keys():
-            return self.invalid.keys() > other.invalid.keys()
-        return self.ignored.keys() > other.ignored.keys()
 
 
 def without_task_recipe(config: Config, given: dict[str, str]) -> dict[str, str]:
@@ -102,63 +84,37 @@ def candidates(command: Command) -> list[Candidate]:
         return [Candidate("latent", "the command names it")]
     if "algorithm" in given or is_layout(config.network):
         reason = "the command names it" if "algorithm" in given else "the network is a layout"
-        named = Candidate("muzero", reason)
-        return [named, named._replace(borrows=True)] if has_two_players(config.env) else [named]
+        return [Candidate("muzero", reason)]
     if reason := _states_training(command):
         return [Candidate("latent", reason)]
     return _for_task(config)
 
 
-def fit_algorithm(command: Command, options: Sequence[Candidate], own: Sequence[str]) -> Command:
-    """Fits the command to each of the `options` in turn, until one supports all of it.
-
-    If none does, the first that is not worse than another is used. Validation then rejects its
-    invalid settings, and warns of those that it ignores.
-
-    Args:
-        own: The user's settings, without those of `init_from`.
-    """
-    attempts = []
-    passed_over: dict[str, str] = {}
-    for candidate in options:
-        if len(options) > 1 and (reason := _why_excluded(command, candidate)):
-            passed_over.setdefault(candidate.name, reason)
-            continue
+def fit_algorithm(command: Command, options: Sequence[Candidate]) -> Command:
+    """Fits the command to the first of the `options` whose requirements it meets, or the last."""
+    chosen, unmet = options[-1], {}
+    for candidate in options[:-1]:
         try:
-            fitted = _fitted(command, candidate)
+            reason = _why_excluded(command, candidate)
         except Unsuitable as error:
-            if len(options) == 1:
-                other = next(x for x in _for_task(command.config) if x.name != candidate.name)
-                raise ValueError(
-                    f"algorithm={candidate.name} cannot train {command.config.env.name}: {error}; "
-                    f"use algorithm={other.name}"
-                ) from error
-            command = _passed_over(command, candidate.name, str(error))
+            command = command.pass_over(candidate.name, str(error))
             continue
-        if len(options) == 1:
-            return fitted
-        attempt = _judged(fitted, "latent" if candidate.borrows else candidate.name, own)
-        attempts.append((attempt, dict(passed_over)))
-        if not (objections := [*attempt.invalid.values(), *attempt.ignored.values()]):
+        if reason is None:
+            chosen = candidate
             break
-        passed_over.setdefault(candidate.name, objections[0])
+        unmet[candidate.name] = reason
 
-    best, passed_over = next(
-        (attempt, earlier)
-        for attempt, earlier in attempts
-        if not any(attempt.is_worse_than(other) for other, _ in attempts)
-    )
-    chosen = best.command
-    for name, reason in passed_over.items():
-        used = algorithm_of(best.command.config).name
-        chosen = chosen.warn(f"Using algorithm={used} instead of {name}, because {reason}")
-        chosen = _passed_over(chosen, name, reason, "; remove that from the command to get it")
-    return chosen
-
-
-def _passed_over(command: Command, name: str, reason: str, advice: str = "") -> Command:
-    command = replace(command, passed_over={name: reason, **command.passed_over})
-    return command.fall_back(f"algorithm={name} is not used, because {reason}{advice}")
+    try:
+        fitted = _fitted(command, chosen)
+    except Unsuitable as error:
+        other = next(x for x in _for_task(command.config) if x.name != chosen.name)
+        raise ValueError(
+            f"algorithm={chosen.name} cannot train {command.config.env.name}: {error}; "
+            f"use algorithm={other.name}"
+        ) from error
+    for name, reason in unmet.items():
+        fitted = fitted.pass_over(name, reason, algorithm_of(fitted.config).name)
+    return fitted
 
 
 def _is_open(group: str, option: str) -> bool:
@@ -192,7 +148,7 @@ def _for_task(config: Config) -> list[Candidate]:
         own = Candidate("muzero", "the game has two players and perfect information")
         if make_spec(config.env).actions.is_row:
             return [last._replace(why_not_muzero="its actions are vectors; make them Discrete")]
-        return [own, own._replace(borrows=True), last]
+        return [own, last]
     if config.env.kind == "open_spiel":
         reason = "it reads OpenSpiel games of two players only; wrap this one in a gymnasium.Env"
         return [last._replace(why_not_muzero=reason)]
@@ -204,10 +160,12 @@ def _for_task(config: Config) -> list[Candidate]:
 
 
 def _why_excluded(command: Command, candidate: Candidate) -> str | None:
-    """Returns what rules a candidate out before its settings are composed."""
+    """Returns what in the command rules a candidate out, or None.
+
+    Raises:
+        Unsuitable: The task rules it out.
+    """
     name = candidate.name
-    if name in ("latent", command.given.get("algorithm")):
-        return None
     if (source := source_config(command.composed)) is not None:
         is_derived = DERIVED in saved_interface(source.env)
         if name != ("muzero" if is_derived else algorithm_of(source).name):
@@ -217,7 +175,9 @@ def _why_excluded(command: Command, candidate: Candidate) -> str | None:
     for group, option in ALGORITHMS[name].options.items():
         if command.given.get(group, option) != option:
             return command.quoted(group)
-    return None
+    function = ALGORITHMS[name].requirements
+    requirements = resolve_name(function)(command) if function else None
+    return why_unmet(command, requirements) if requirements else None
 
 
 def _fitted(command: Command, candidate: Candidate) -> Command:
@@ -231,11 +191,12 @@ def _fitted(command: Command, candidate: Candidate) -> Command:
     needs_preset = name != "latent" and not has_own and "algorithm" not in command.given
     label = algorithm_of(config).name if name == "latent" else name
     preset = Choice({"algorithm": name} if needs_preset else {}, candidate.reason, label)
-    fit = resolve_name(ALGORITHMS[name].fit)
     command = replace(command, choices=(preset, *command.choices))
-    fitted: Command = fit(command, borrows=True) if candidate.borrows else fit(command)
+    fitted: Command = resolve_name(ALGORITHMS[name].fit)(command)
+    if name in ("muzero", "action_values") and not (has_own or command.custom_file):
+        fitted = _give_way(fitted, name)
     if candidate.why_not_muzero:
-        fitted = _passed_over(fitted, "muzero", candidate.why_not_muzero)
+        fitted = fitted.pass_over("muzero", candidate.why_not_muzero)
     if (used := algorithm_of(fitted.config).name) != label:
         reason = f"it stands in for algorithm={label}, whose training settings it keeps"
         preset = preset._replace(algorithm=used, reason=reason)
@@ -243,26 +204,21 @@ def _fitted(command: Command, candidate: Candidate) -> Command:
     return fitted
 
 
-def _judged(command: Command, name: str, own: Sequence[str]) -> Attempt:
-    """Finds the user's settings that the algorithm `name` rejects or ignores."""
-    config = command.config
-    of_network = [each for each in own if each.startswith("network")]
-    foreign = missing_settings(config, own)
-    if algorithm_of(config).name != name:
-        foreign += command.changes(*of_network)
-    invalid = {each: command.quoted(each) for each in (*foreign, *command.conflicts)}
-    for problem in problems(config):
-        cause = f"{command.quoted(problem.setting)}: " if problem.setting in own else ""
-        invalid.setdefault(problem.setting, cause + problem.statement)
-    if not invalid and (of_network or "env.num_stacked_frames" in own):
-        layout = saved_interface(config.env).get(DERIVED, {})
-        spec = with_derived(make_spec(describe_env(config.env)), layout)
-        if unmet := network_problems(config.network, network_spec(config, spec)):
-            invalid["network"] = unmet[0]
+def _give_way(command: Command, algorithm: str) -> Command:
+    """Resets each automatic setting that a problem names to the schema's default, if that helps."""
+    conflicts = problems(command.config)
+    for name in group_settings("algorithm", algorithm) | command.chosen:
+        section, _, leaf = name.partition(".")
+        naming = [each for each in conflicts if name in (each.setting, *each.others)]
+        if not naming or section in ("env", "network") or name in command.stated:
+            continue
+        reset = {name: getattr(type(getattr(command.config, section))(), leaf)}
+        remaining = problems(with_values(command.config, reset))
+        if _subjects(remaining) < _subjects(conflicts):
+            command = command.choose(reset, f"otherwise {naming[0].statement}")
+            conflicts = remaining
+    return command
 
-    unused = {
-        x for names, _ in (*unused_by_algorithm(config), *unused_by_model(config)) for x in names
-    }
-    unused -= set(algorithm_of(config).also_reads(config))
-    ignored = command.changes(*(each for each in own if each in unused))
-    return Attempt(command, invalid, {each: command.quoted(each) for each in ignored})
+
+def _subjects(found: list[Problem]) -> set[tuple[str, ...]]:
+    return {(each.setting, *each.others) for each in found}

@@ -54,8 +54,6 @@ class Command:
     choices: tuple[Choice, ...] = ()
     overridden: tuple[Settings, ...] = ()
     """The automatic settings that the command has replaced with its own."""
-    conflicts: tuple[str, ...] = ()
-    """Its settings that the algorithm does not support in this task."""
     warnings: tuple[str, ...] = ()
     fallbacks: tuple[str, ...] = ()
     passed_over: Mapping[str, str] = field(default_factory=dict)
@@ -139,11 +137,6 @@ class Command:
         """Returns a clause that names one of its overrides."""
         return f"the command sets {name}={self.given[name]}"
 
-    def reject(self, *names: str) -> "Command":
-        """Adds those of the settings that the command `changes` to its `conflicts`."""
-        changed = [name for name in self.changes(*names) if name in self.given]
-        return replace(self, conflicts=(*self.conflicts, *changed))
-
     def describe(self, layout: str) -> TaskDescription:
         """Returns the description of the task, as the settings so far present it."""
         config = self.before_presets
@@ -203,6 +196,20 @@ class Command:
     def fall_back(self, text: str) -> "Command":
         """Adds a line to the summary: what the run does without, why, and what to change."""
         return replace(self, fallbacks=(*self.fallbacks, text))
+
+    def pass_over(self, algorithm: str, reason: str, instead: str | None = None) -> "Command":
+        """Records why the run does not get a preferred algorithm.
+
+        Args:
+            instead: The algorithm that it gets, if the reason lies in the command and not the task.
+        """
+        command = replace(self, passed_over={algorithm: reason, **self.passed_over})
+        if instead:
+            command = command.warn(
+                f"Using algorithm={instead} instead of {algorithm}, because {reason}"
+            )
+            reason += "; remove that from the command to get it"
+        return command.fall_back(f"algorithm={algorithm} is not used, because {reason}")
 
     def with_derived(self, derived: Mapping[str, Any]) -> "Command":
         """Saves what random play showed about a board or a grid in the environment's interface."""

@@ -53,7 +53,7 @@ def fit(command: Command) -> Command:
     """
     if is_layout(command.composed.network):
         command = command.choose({"network.transition": "changes"}, "the network has a layout")
-    task, layout = _describe(command)
+    task, layout = describe(command)
     defaults = layout.defaults
     if layout.env_setting:
         settings = _tracking(layout) | atari_episodes(command.before_presets)
@@ -102,9 +102,7 @@ def fit(command: Command) -> Command:
     if may_hold and task.mean_reward <= RARE_REWARD * task.largest_reward:
         reason = "random moves hardly find rewards, and held ones get further"
         command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
-    return command.reject("network.encoder", "env.normalize_observations").with_derived(
-        as_entry(layout)
-    )
+    return command.with_derived(as_entry(layout))
 
 
 def _keep_stated_search(command: Command) -> Command:
@@ -143,7 +141,7 @@ def _fewer_games(config: Config) -> Settings:
     return {"selfplay.num_games": most} if most < config.selfplay.num_games else {}
 
 
-def _describe(command: Command) -> tuple[TaskDescription, Layout]:
+def describe(command: Command) -> tuple[TaskDescription, Layout]:
     """Returns the description and the run's layout, or raises `Unsuitable`."""
     config = command.before_presets
     is_custom = is_layout(config.network)

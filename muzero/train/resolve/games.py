@@ -211,13 +211,6 @@ def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Comma
         if isinstance(command.config.env, GymConfig):
             one_move["env.stochastic"] = False  # it would ask for chance codes
         command = command.choose(one_move, "the model predicts afterstates")
-        if "network.transition" not in command.given and command.named_layout is None:
-            # Only chance codes let a search or an unroll continue after an afterstate.
-            deeper = "selfplay.max_depth", "selfplay.reuse_subtree", "learner.num_unroll_steps"
-            command = command.reject("search.max_depth", "env.stochastic", *deeper)
-    elif not has_rules and _omits_state(command):
-        reason = "observations omit state, so a deeper search would play illegal moves"
-        command = command.choose({"search.max_depth": 1}, reason)
     if coupled := command.coupled("evaluation_simulations"):
         reason = "the command's simulations also apply to evaluation"
         return coupled.choose({"evaluation.num_simulations": None}, reason)

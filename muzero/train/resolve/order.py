@@ -85,7 +85,7 @@ class Resolver:
         if warning := inherited_scales(plain.composed, {**plain.given, **typed}):
             logger.warning(warning)
 
-        command = algorithm.fit_algorithm(plain, options, list(given))
+        command = algorithm.fit_algorithm(plain, options)
         check_algorithm(command, composer.overrides)
         check_backbone(command.config, composer.overrides)
         command = memory.fit_memory(game_units.fit_value_range(command))

@@ -19,11 +19,13 @@ from muzero.train.resolve.command import (
     Command,
     Settings,
     Unsuitable,
+    group_settings,
     source_config,
     unset,
     value_of,
     with_values,
 )
+from muzero.train.resolve.requirements import ACTION_VALUES, Requirements
 
 STEPS_PER_GAME, MIN_GAMES = 3_000, 2
 """A small budget gets few environments, so that each finishes several episodes."""
@@ -37,6 +39,21 @@ _ARCHITECTURE = (
     "norm",
 )
 """The network settings that a warm start takes from its source, so that the weights fit."""
+
+
+def requirements(command: Command) -> Requirements:
+    """Returns `ACTION_VALUES`, with the entries that depend on the task and on other settings."""
+    config = command.composed
+    stated = dict(ACTION_VALUES.stated)
+    if getattr(config.network, "memory", "none") != "none":
+        del stated["network.latent_size"]  # it is the width of the memory
+    # The unroll has to be as long as the returns. Those that the task chooses follow it instead.
+    if "targets.td_steps" in command.given:
+        stated["learner.num_unroll_steps"] = (config.targets.td_steps,)
+    elif "targets.td_steps" not in observations.training_settings(config, make_spec(config.env)):
+        preset = group_settings("algorithm", "action_values")
+        stated["learner.num_unroll_steps"] = (preset["targets.td_steps"],)
+    return ACTION_VALUES._replace(stated=stated)
 
 
 def fit(command: Command) -> Command:

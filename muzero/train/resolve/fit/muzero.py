@@ -3,32 +3,33 @@
 from dataclasses import replace
 from typing import Any, cast
 
-from muzero.config.checks.problem import Problem
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.legacy import transition_of
 from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig
 from muzero.config.schema import Config
-from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import DERIVED, saved_interface, saved_layout
 from muzero.envs.registry import describe_env, has_two_players, make_spec
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.registry import all_layouts, as_entry, network_layout
 from muzero.train.resolve import entities, games
-from muzero.train.resolve.command import (
-    Command,
-    Unsuitable,
-    group_settings,
-    source_config,
-    with_values,
-)
+from muzero.train.resolve.command import Command, Unsuitable, source_config
+from muzero.train.resolve.requirements import CHANCE_CODES, Requirements, of_layout, why_unmet
 
 
-def fit(command: Command, *, borrows: bool = False) -> Command:
+def requirements(command: Command) -> Requirements | None:
+    """Returns those of a single player's layout. Two players get a latent model if they need one.
+
+    Raises:
+        Unsuitable: The task has one player and no layout.
+    """
+    if has_two_players(command.composed.env):
+        return None
+    return of_layout(entities.describe(command)[1])
+
+
+def fit(command: Command) -> Command:
     """Adds the network and the settings that suit the game.
-
-    Args:
-        borrows: Whether to learn a latent model instead of the changes of a position.
 
     Raises:
         Unsuitable: The task has no layout.
@@ -67,12 +68,13 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
             command = command.note(
                 f"Keeping the network of experiment={command.given['experiment']}"
             )
-        elif borrows:
-            command = _latent_network(command, has_chance)
         else:
-            command = _fit_network(command, task)
+            try:
+                command = _fit_network(command, task, has_chance)
+            except Unsuitable as error:
+                command = _latent_network(command.pass_over("muzero", str(error)), has_chance)
         command = _fit_history(command, spec, task)
-        command = _give_way(games.fit_training(command, spec, replace(task, has_chance=has_chance)))
+        command = games.fit_training(command, spec, replace(task, has_chance=has_chance))
         # The weights of a source that marks none have no input for that.
         if task.found and has_chance and (source is None or _source_has(source, "has_chance")):
             task = replace(task, found=replace(cast("Any", task.found), has_chance=True))
@@ -124,8 +126,12 @@ def _describe(command: Command) -> TaskDescription:
     return kept if kept.found else task
 
 
-def _fit_network(command: Command, task: TaskDescription) -> Command:
-    """Adds a network that predicts what a move changes."""
+def _fit_network(command: Command, task: TaskDescription, has_chance: bool) -> Command:
+    """Adds a network that predicts what a move changes, or a latent one if the command needs it.
+
+    Raises:
+        Unsuitable: The game, or the network of `init_from`, does not allow such a prediction.
+    """
     config = command.composed
     if (named := command.named_layout) and named.num_players == 2:
         return named.fit(command, task)
@@ -137,9 +143,12 @@ def _fit_network(command: Command, task: TaskDescription) -> Command:
     reason = task.misfits[0] if task.misfits else task.evidence["layout"]
     is_named = command.given.get("algorithm") == "muzero"
     if layout and (is_named or (reason := layout.why_not_chosen(config, task) or "") == ""):
+        has_afterstates = has_chance and config.search.dynamics == "learned"
+        if unmet := why_unmet(command, of_layout(layout, has_afterstates=has_afterstates)):
+            return _latent_network(command.pass_over("muzero", unmet, "latent"), has_chance)
         return layout.fit(command, task)
-    if "network" in command.given:
-        return command.reject("env.ownership", "network")
+    if "network" in command.given and transition_of(config.network) == "changes":
+        return command
     raise Unsuitable(reason)
 
 
@@ -177,27 +186,8 @@ def _latent_network(command: Command, has_chance: bool) -> Command:
         command = command.choose({"network": "mlp_residual"}, "a move changes few features")
     chooses_model = named & {"transition", "encoder", "num_channels", "memory", "transition_size"}
     learns_chance = has_chance and config.search.dynamics == "learned"
-    if learns_chance and isinstance(config.env, OpenSpielConfig) and not chooses_model:
+    allows_codes = not chooses_model and why_unmet(command, CHANCE_CODES) is None
+    if learns_chance and isinstance(config.env, OpenSpielConfig) and allows_codes:
         codes = {"network.num_chance_codes": NUM_CHANCE_CODES, "network.encoder": "flat"}
         command = command.choose(codes, "the model learns the chance outcomes")
     return command
-
-
-def _give_way(command: Command) -> Command:
-    """Resets each automatic setting that a problem names to the schema's default, if that helps."""
-    conflicts = problems(command.config)
-    for name in group_settings("algorithm", "muzero") | command.chosen:
-        section, _, leaf = name.partition(".")
-        naming = [each for each in conflicts if name in (each.setting, *each.others)]
-        if not naming or section in ("env", "network") or name in command.stated:
-            continue
-        reset = {name: getattr(type(getattr(command.config, section))(), leaf)}
-        remaining = problems(with_values(command.config, reset))
-        if _subjects(remaining) < _subjects(conflicts):
-            command = command.choose(reset, f"otherwise {naming[0].statement}")
-            conflicts = remaining
-    return command
-
-
-def _subjects(found: list[Problem]) -> set[tuple[str, ...]]:
-    return {(each.setting, *each.others) for each in found}

@@ -1,0 +1,139 @@
+"""What each model requires of a command. The algorithm is chosen from it before any is fitted."""
+
+from collections.abc import Mapping
+from dataclasses import MISSING, fields
+from typing import NamedTuple
+
+from muzero.config.algorithms import ALGORITHMS, FEATURES
+from muzero.config.checks import action_values, layouts
+from muzero.config.legacy import transition_of
+from muzero.config.schema import NETWORKS
+from muzero.layouts.base import Layout
+from muzero.train.resolve.command import Command, as_text, given_settings, value_of
+
+Supported = Mapping[str, tuple[object, ...]]
+"""The supported values by setting or group. Null, which asks for a choice, is always supported."""
+DEFAULT = object()
+"""Stands for the schema's default."""
+
+
+class Requirements(NamedTuple):
+    """The settings for which a model supports only some values."""
+
+    backbone: str
+    """The kind of `network`, which has to have every such setting of the command."""
+    always: Supported
+    """They apply whichever file or override sets the value."""
+    stated: Supported
+    """They apply to overrides only, since the model replaces or ignores the values of presets."""
+
+
+def _off(algorithm: str) -> Supported:
+    """Returns the values that turn off the features which an algorithm lacks."""
+    lacking = (FEATURES[x] for x in FEATURES if not ALGORITHMS[algorithm].supports(x))
+    return {name: (value,) for feature in lacking for name, value in feature.off.items()}
+
+
+def _defaults(*names: str) -> Supported:
+    return dict.fromkeys(names, (DEFAULT,))
+
+
+ACTION_VALUES = Requirements(
+    "mlp",
+    _off("action_values"),
+    {
+        **_defaults(*(x for x in action_values.LATENT_ONLY if x not in layouts.IMAGINATION)),
+        **_defaults("network.latent_size", "network.num_chance_codes"),
+        "network.action_values": (True,),
+        "network.transition": ("latent",),
+        "targets.bootstrap": ("search",),
+        "env.stochastic": (False,),
+    },
+)
+_CHANGES = {
+    **_defaults("network.num_chance_codes", "network.projection_size", "network.memory"),
+    **_defaults("network.latent_size", "network.residual_dynamics"),
+    "network.transition": ("changes",),
+}
+_ONE_PLAYER = {
+    **_defaults(*layouts.OF_UNROLLS, *layouts.OF_STORED_TARGETS),
+    **_defaults(*ALGORITHMS["action_values"].own_settings),
+    "learner.num_unroll_steps": (1,),
+    "network.norm": ("batch",),
+    "search.root_value": ("policy",),
+    "targets.bootstrap": ("search",),
+    "env.stochastic": (False,),
+    "env.normalize_observations": (False,),
+}
+# Only chance codes let a search or an unroll continue after an afterstate.
+_AFTERSTATES = {
+    **_defaults("learner.afterstate_value_loss_weight", "learner.commitment_loss_weight"),
+    **_defaults("learner.chance_loss_weight", "selfplay.reuse_subtree"),
+    **dict.fromkeys(("search.max_depth", "selfplay.max_depth", "learner.num_unroll_steps"), (1,)),
+    "env.stochastic": (False,),
+}
+_OF_SEARCH_VALUES = ("targets.td_lambda", "targets.correction")
+"""With another `targets.bootstrap`, the latent model does not support them either."""
+CHANCE_CODES = Requirements(
+    "mlp",
+    _defaults("selfplay.reuse_subtree", "search.num_sampled_actions", "runtime.inference"),
+    {},
+)
+
+
+def of_layout(layout: Layout, *, has_afterstates: bool = False) -> Requirements:
+    """Returns the requirements of `algorithm=muzero` with this layout."""
+    backbone, encoder = ("custom", "auto") if layout.model is None else layout.model[1:3]
+    always = dict(_off("muzero"))
+    stated = {**_CHANGES, "network": ("mlp",) if backbone == "mlp" else ()}
+    stated["network.encoder"] = (encoder,) if layout.num_players == 1 else (encoder, "auto")
+    if layout.num_players == 1:
+        always |= {name: (value,) for name, value in layouts.SINGLE_PLAYER.items()}
+        stated |= _ONE_PLAYER
+        del stated["learner.imagination_weight"]  # which both algorithms read
+    if layout.env_setting or layout.model is None:
+        always["search.dynamics"] = ("learned",)
+    return Requirements(backbone, always, stated | (_AFTERSTATES if has_afterstates else {}))
+
+
+def why_unmet(command: Command, requirements: Requirements) -> str | None:
+    """Returns a clause that names a setting which the model does not support, or None.
+
+    A command that only this model can follow gets it anyway. Validation then reports its conflicts.
+    """
+    config = command.composed
+    typed = given_settings(command.composer.overrides)
+    own = _network_settings(requirements.backbone)
+    others = _network_settings(config.network.kind)
+    if requirements.backbone != "mlp":  # action values may come next
+        others |= _network_settings("mlp")
+    if transition_of(config.network) == "changes" or typed.keys() & (own - others):
+        return None
+
+    for name in typed:
+        if name in _OF_SEARCH_VALUES and config.targets.bootstrap != "search":
+            continue
+        if name in others - own or not _is_supported(command, name, requirements.stated):
+            return command.quoted(name)
+    for name in requirements.always:
+        if not _is_supported(command, name, requirements.always):
+            value = as_text(value_of(config, name))
+            return command.quoted(name) if name in typed else f"the command has {name}={value}"
+    return None
+
+
+def _network_settings(backbone: str) -> set[str]:
+    return {f"network.{each.name}" for each in fields(NETWORKS[backbone])}
+
+
+def _is_supported(command: Command, name: str, supported: Supported) -> bool:
+    if name not in supported:
+        return True
+    if "." not in name:
+        return command.given[name] in supported[name]
+    if (value := value_of(command.composed, name)) is None:
+        return True
+    section, _, leaf = name.partition(".")
+    field = getattr(command.composed, section).__dataclass_fields__[leaf]
+    default = field.default_factory() if field.default is MISSING else field.default
+    return value in [default if each is DEFAULT else each for each in supported[name]]
