@@ -25,7 +25,7 @@ from muzero.config.store import load_config
 from muzero.config.validate import check
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
-from muzero.runtime.hardware import num_workers
+from muzero.runtime.hardware import Power, num_workers
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match
 from muzero.train.resolve import roles, sizes
 from muzero.train.resolve.order import Resolver
@@ -71,7 +71,7 @@ def costs_of(task: Task, config: Config) -> Costs:
     has_blocks = not config.env.has_sprites
     depth = sizes.NETWORK["network.num_blocks"].factor if has_blocks else 1.0
     network = (sizes.WIDTH.factor**2 * depth) ** sizes.size_level(config)
-    power = sizes.Power.of(config)
+    power = Power.of(config)
     search = network * num_workers(config) / power.searching
     move = task.costs.move * search
     target = task.costs.target * search

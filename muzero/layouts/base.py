@@ -25,11 +25,15 @@ if TYPE_CHECKING:
     from muzero.envs.task.games import Games
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
-    from muzero.train.resolve.command import Command
+    from muzero.train.resolve.command import Command as Command  # for the layouts' annotations
 
     Array = npt.NDArray[Any]
     Image = npt.NDArray[np.uint8]
     FaultFinder = Callable[[Array], Iterator[Fault]]
+
+
+class Unsuitable(ValueError):
+    """An algorithm cannot train a task. The message is a clause that says why."""
 
 
 class Effort(NamedTuple):

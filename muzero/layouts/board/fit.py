@@ -6,15 +6,17 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from muzero.config.compose import Settings
+from muzero.config.presets import block
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.board.detection import find_channels
-from muzero.train.resolve.command import Command, Settings, block, source_config
-from muzero.train.resolve.games import fit_legal_weight, fit_optimizer, fit_returns
-from muzero.train.resolve.sizes import core_minutes
+from muzero.layouts.two_players import fit_legal_weight, fit_optimizer, fit_returns
+from muzero.runtime.hardware import core_minutes
 
 if TYPE_CHECKING:
+    from muzero.layouts.base import Command
     from muzero.layouts.board.layout import Board
 
 SHORT_RUN = 3.0
@@ -49,7 +51,7 @@ def fit_channels(command: Command) -> Command:
 def fit_network(command: Command) -> Command:
     """Adds the board network, with the widths that suit the budget or `init_from`."""
     config = command.composed
-    source = source_config(config)
+    source = command.source
     if command.named_layout and command.named_layout.name == "board":
         pooling = {f"network.{x}": getattr(source and source.network, x, True) for x in _POOLING}
         return command.choose(pooling, "the network reads a board")
@@ -80,7 +82,7 @@ def fit_transition(command: Command, task: TaskDescription, board: Board) -> Com
         "the game has many kinds of pieces": _num_piece_planes(board) >= MANY_PLANES,
         "the observation has a counter": has_counter,
     }
-    if (source := source_config(command.composed)) is not None:
+    if (source := command.source) is not None:
         needs = {"init_from has it": getattr(source.network, "pooled_transition", False)}
     reason = next((reason for reason, applies in needs.items() if applies), None)
     return command.choose({"network.pooled_transition": True}, reason) if reason else command
@@ -92,7 +94,7 @@ def fit_move_head(command: Command, board: Board) -> Command:
         return command
     is_chosen = board.destinations is not None
     reason = "moves lead from one square to another"
-    if (source := source_config(command.composed)) is not None:
+    if (source := command.source) is not None:
         is_chosen = getattr(source.network, "move_head", False)
         reason = "init_from has it"
     return command.choose({"network.move_head": True}, reason) if is_chosen else command

@@ -27,10 +27,9 @@ if TYPE_CHECKING:
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
     from muzero.envs.task.games import Games
-    from muzero.layouts.base import Array, Diagram, FaultFinder
+    from muzero.layouts.base import Array, Command, Diagram, FaultFinder
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
-    from muzero.train.resolve.command import Command
 
 _SIZES = ("observation_shape", "num_actions")
 

@@ -21,7 +21,7 @@ from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.conversion import TOLERANCE, Fault, Values
 from muzero.envs.task.games import value_scales
 from muzero.layouts.arrays import CLEARLY_LESS, Array, aligned, arrays_of, paired
-from muzero.layouts.base import Layout, Match, Model
+from muzero.layouts.base import Layout, Match, Model, Unsuitable
 from muzero.layouts.registry import register_layout
 
 if TYPE_CHECKING:
@@ -30,10 +30,9 @@ if TYPE_CHECKING:
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
     from muzero.envs.task.games import Games
-    from muzero.layouts.base import FaultFinder
+    from muzero.layouts.base import Command, FaultFinder
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
-    from muzero.train.resolve.command import Command
 
 MAX_ENTRIES = 1_024
 """A move is predicted by dense layers, which have to learn the rules for each entry separately."""
@@ -139,8 +138,6 @@ class Counts(Layout):
     @classmethod
     def fit(cls, command: Command, task: TaskDescription) -> Command:
         """Adds the MLP. Raises `Unsuitable` if the game has passes."""
-        from muzero.train.resolve.command import Unsuitable, source_config
-
         if task.num_frames > 1 and command.may_stack_frames:
             raise Unsuitable(
                 "counts do not show the passes that end a game; add their number to the observation"
@@ -149,7 +146,7 @@ class Counts(Layout):
             return command
         settings: dict[str, Any] = {"network.transition": "changes"}
         if command.composed.network.size is None:
-            source = source_config(command.composed)
+            source = command.source
             sizes = getattr(source and source.network, "hidden_sizes", HIDDEN_SIZES)
             settings["network.hidden_sizes"] = list(sizes)
         return command.insist(settings, "the observation is a list of counts")
@@ -157,8 +154,8 @@ class Counts(Layout):
     @classmethod
     def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
         """Adds the optimizer, and the settings for chance or else for the legal moves."""
-        from muzero.train.resolve.command import block
-        from muzero.train.resolve.games import fit_legal_weight, fit_optimizer, fit_returns
+        from muzero.config.presets import block
+        from muzero.layouts.two_players import fit_legal_weight, fit_optimizer, fit_returns
 
         if not task.has_chance:
             return fit_legal_weight(fit_optimizer(command, "counts_muon"), spec)

@@ -46,10 +46,9 @@ if TYPE_CHECKING:
     from muzero.config.schema import Config
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
-    from muzero.layouts.base import Array, FaultFinder, Image
+    from muzero.layouts.base import Array, Command, FaultFinder, Image
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
-    from muzero.train.resolve.command import Command
 
 SMALL_GRID = 16
 FEW_PLANES = 8

@@ -21,10 +21,9 @@ if TYPE_CHECKING:
     from muzero.config.schema import Config
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
-    from muzero.layouts.base import Array, Image, Tracker
+    from muzero.layouts.base import Array, Command, Image, Tracker
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
-    from muzero.train.resolve.command import Command
 
 _EXPORTED_FRAME = (
     "A table of sprites, which all models take in place of the screen. Compute it with "

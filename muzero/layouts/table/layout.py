@@ -33,10 +33,9 @@ if TYPE_CHECKING:
     from muzero.config.schema import Config
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
-    from muzero.layouts.base import Array, FaultFinder
+    from muzero.layouts.base import Array, Command, FaultFinder
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
-    from muzero.train.resolve.command import Command
 
 Shape = tuple[int, ...]
 ROWS, TRANSPOSED, MATRIX, FEATURES = "rows", "transposed", "matrix", "features"

@@ -9,20 +9,19 @@ from typing import NamedTuple
 
 from muzero.config.algorithms import ALGORITHMS, algorithm_of
 from muzero.config.checks.problem import Problem
+from muzero.config.presets import group_settings
 from muzero.config.schema import Config
 from muzero.config.store import config_dir
 from muzero.config.validate import problems
 from muzero.envs.interface import DERIVED, saved_interface
 from muzero.envs.registry import has_two_players, make_spec, why_seats
 from muzero.envs.task.detection import layout_advice, why_no_layout
+from muzero.layouts.base import Unsuitable
 from muzero.network.custom import is_layout
 from muzero.train.resolve.command import (
     Choice,
     Command,
-    Unsuitable,
     as_text,
-    group_settings,
-    source_config,
     value_of,
     with_values,
 )
@@ -166,7 +165,7 @@ def _why_excluded(command: Command, candidate: Candidate) -> str | None:
         Unsuitable: The task rules it out.
     """
     name = candidate.name
-    if (source := source_config(command.composed)) is not None:
+    if (source := command.source) is not None:
         is_derived = DERIVED in saved_interface(source.env)
         if name != ("muzero" if is_derived else algorithm_of(source).name):
             return f"init_from={command.composed.init_from} has another algorithm"

@@ -4,17 +4,14 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from pathlib import Path
 from typing import Any, NamedTuple
-
-from omegaconf import OmegaConf
 
 from muzero.config.checks import single
 from muzero.config.compose import Composer, Settings
 from muzero.config.couplings import COUPLINGS
+from muzero.config.presets import group_settings
 from muzero.config.schema import Config
-from muzero.config.sources import read_yaml
-from muzero.config.store import CONFIG_FILE, config_dir, config_groups, load_config
+from muzero.config.store import CONFIG_FILE, config_groups, load_config
 from muzero.envs.interface import DERIVED, with_interface
 from muzero.envs.registry import describe_env
 from muzero.envs.task.description import TaskDescription
@@ -22,10 +19,6 @@ from muzero.envs.task.probe import Probe
 from muzero.layouts.base import Layout
 from muzero.layouts.registry import all_layouts
 from muzero.storage.runs import run_folder
-
-
-class Unsuitable(ValueError):
-    """An algorithm cannot train a task. The message is a clause that says why."""
 
 
 class Choice(NamedTuple):
@@ -143,6 +136,11 @@ class Command:
         return self.probe.describe(replace(config, env=describe_env(config.env)), layout)
 
     @property
+    def source(self) -> Config | None:
+        """The result of `source_config`."""
+        return source_config(self.composed)
+
+    @property
     def turns_reanalyze_off(self) -> bool:
         """Whether the command itself states that reanalyze is off."""
         is_off = self.composed.reanalyze.fresh_fraction == 0.0
@@ -252,38 +250,6 @@ def unset(config: Config, settings: Settings) -> Settings:
 def given_settings(overrides: Sequence[str]) -> dict[str, str]:
     """Returns the text of each override's value, by group or setting."""
     return {each.partition("=")[0].lstrip("+~"): each.partition("=")[2] for each in overrides}
-
-
-def group_settings(group: str, option: str) -> Settings:
-    """Returns the settings of a built-in file and of those that it extends; none for others."""
-    path = Path(config_dir(), group, f"{option}.yaml")
-    if not path.is_file():
-        return {}
-    text, settings = path.read_text(encoding="utf-8"), Settings()
-    content = file_content(path)
-    for base in content.pop("defaults", []):
-        settings |= group_settings(group, base) if base in config_groups()[group] else {}
-    if group == "targets":  # another value would change what these returns mean
-        settings["targets.td_lambda"] = 1.0
-    return settings | _flat(content if "@package _global_" in text else {group: content})
-
-
-def block(*names: str) -> Settings:
-    """Returns the settings in each `conf/algorithm/blocks/<name>.yaml`. A later file wins."""
-    settings = Settings()
-    for name in names:
-        path = Path(config_dir(), "algorithm", "blocks", f"{name}.yaml")
-        settings |= _flat(file_content(path))
-    return settings
-
-
-def file_content(path: Path) -> Any:
-    """Returns a config file as a dict, whose values have the types that Hydra gives them."""
-    return OmegaConf.to_container(read_yaml(path))
-
-
-def _flat(sections: Mapping[str, Mapping[str, Any]]) -> Settings:
-    return {f"{name}.{key}": x for name, section in sections.items() for key, x in section.items()}
 
 
 def source_config(config: Config) -> Config | None:

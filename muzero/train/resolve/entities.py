@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from muzero.config.checks.layouts import latent_dynamics_problems
 from muzero.config.couplings import COUPLINGS
+from muzero.config.presets import block
 from muzero.config.replay import PROBE_FRACTION
 from muzero.config.schema import Config
 from muzero.envs.interface import DERIVED, saved_interface, saved_layout
@@ -11,7 +12,7 @@ from muzero.envs.named_objects import name_of
 from muzero.envs.registry import describe_env, make_spec
 from muzero.envs.task.description import DECLARED, MOST_SURPRISES, TaskDescription
 from muzero.envs.task.detection import layout_advice, why_no_layout
-from muzero.layouts.base import Effort, Layout
+from muzero.layouts.base import Effort, Layout, Unsuitable
 from muzero.layouts.custom import CustomLayout
 from muzero.layouts.registry import all_layouts, as_entry
 from muzero.network.changes.scalar import ScalarNetwork
@@ -19,14 +20,7 @@ from muzero.network.custom import is_layout, layout_class, with_user_layout
 from muzero.network.factory import make_network
 from muzero.runtime.assembly.networks import network_spec
 from muzero.train.resolve.budget import MUZERO_EFFORT, fit_muzero_budget, reanalyze_share
-from muzero.train.resolve.command import (
-    Command,
-    Settings,
-    Unsuitable,
-    block,
-    source_config,
-    value_of,
-)
+from muzero.train.resolve.command import Command, Settings, source_config, value_of
 from muzero.train.resolve.data_flow import fit_data_flow
 from muzero.train.resolve.observations import atari_episodes, capacity_limit
 from muzero.train.resolve.puzzles import fit_graph_search

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from muzero.config.algorithms import ALGORITHMS, algorithm_of
+from muzero.config.presets import file_content, group_settings
 from muzero.config.schema import Config
 from muzero.config.store import config_dir, config_groups
 from muzero.train.resolve.command import (
@@ -12,9 +13,7 @@ from muzero.train.resolve.command import (
     Command,
     Settings,
     as_text,
-    file_content,
     given_settings,
-    group_settings,
     value_of,
 )
 

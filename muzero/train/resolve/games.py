@@ -4,13 +4,14 @@ from dataclasses import replace
 
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.networks import MLPConfig
+from muzero.config.presets import block
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env, why_no_matches
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.registry import network_layout
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
-from muzero.train.resolve.command import Command, Settings, block
+from muzero.train.resolve.command import Command, Settings
 from muzero.train.resolve.data_flow import fit_data_flow
 from muzero.train.resolve.roles import fit_roles
 from muzero.train.resolve.sizes import fit_simulations, fit_sizes, size_level
@@ -24,8 +25,6 @@ of the game backwards, and random moves reach it cheaply.
 STRONG_LEVEL = 2
 STRONG_OPENING_LENGTH = 0.15
 """From that size level, an agent is so strong that a long random opening decides its game."""
-MAX_LAMBDA, RETURNS_PER_GAME = 0.95, 7.0
-"""Lambda is raised until a game lasts `RETURNS_PER_GAME` times the horizon `1 / (1 - lambda)`."""
 AFTERSTATE_EPSILON = 0.4
 """An afterstate's value is corrected only if its action is played."""
 MAX_POLICY_ENTRIES = 100_000_000
@@ -36,9 +35,6 @@ STORED_PER_LEGAL = 4
 LEAST_STORED = 128
 ROUNDS_PER_BUDGET, FEWEST_GAMES = 500, 16
 """With a budget, few games run at once, so that most are played with trained weights."""
-LEGAL_WEIGHT_PER_ACTION = 1 / 8
-AUXILIARY_LEGAL_WEIGHT = 1 / 32
-"""Per action, for runs that search with the rules."""
 MATCHES: Settings = {
     "evaluation.opponents": ["random"],
     "evaluation.games": 40,
@@ -133,34 +129,6 @@ def _fit_storage(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     if 4 * count <= spec.num_actions:  # it then saves at least half
         reason = f"about {task.branching_factor:.0f} of {spec.num_actions:,} actions are legal"
         command = command.choose({"replay.max_policy_actions": count}, reason)
-    return command
-
-
-def fit_optimizer(command: Command, *blocks: str) -> Command:
-    """Adds Muon with the settings of the board network and `blocks`, unless another is named."""
-    if command.config.learner.optimizer != "muon" and (coupled := command.coupled("optimizer")):
-        return coupled
-    return command.choose(block("muon", "board_muon", *blocks), "Muon learns more in each step")
-
-
-def fit_legal_weight(command: Command, spec: EnvSpec) -> Command:
-    """Weighs the loss of the legal moves by the number of actions."""
-    weight = LEGAL_WEIGHT_PER_ACTION * spec.num_actions
-    reason = f"the search must know which of {spec.num_actions:,} actions are legal"
-    if command.config.search.dynamics == "rules":
-        weight = AUXILIARY_LEGAL_WEIGHT * spec.num_actions
-        reason = "the legal moves are a dense signal of what the pieces can do"
-    if weight > command.config.learner.legal_loss_weight:
-        command = command.choose({"learner.legal_loss_weight": weight}, reason)
-    return command
-
-
-def fit_returns(command: Command, task: TaskDescription) -> Command:
-    """Lengthens the returns of a long game."""
-    td_lambda = min(round(1.0 - RETURNS_PER_GAME / task.game_length, 2), MAX_LAMBDA)
-    if td_lambda > command.config.targets.td_lambda:
-        reason = "the outcome of a long game has to reach its early moves"
-        command = command.choose({"targets.td_lambda": td_lambda}, reason)
     return command
 
 

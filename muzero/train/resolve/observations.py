@@ -6,11 +6,12 @@ from muzero.config.discount import discount_for
 from muzero.config.environments import AtariConfig
 from muzero.config.legacy import encoder_of
 from muzero.config.networks import SIZES, MLPConfig
+from muzero.config.presets import block
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.runtime.hardware import hardware_of
 from muzero.train.resolve.budget import MOST_VIEWED_PLANES, Effort
-from muzero.train.resolve.command import Settings, block
+from muzero.train.resolve.command import Settings
 
 MOST_FEATURES = 256
 """Larger observations get a learned latent state, and larger images also get convolutions."""

@@ -1,9 +1,10 @@
 """Chooses the graph search for a grid without chance."""
 
+from muzero.config.presets import block
 from muzero.config.schema import Config
 from muzero.envs.task.description import DECLARED, MOST_SURPRISES, TaskDescription
 from muzero.runtime.hardware import searching_gpus
-from muzero.train.resolve.command import Command, block
+from muzero.train.resolve.command import Command
 from muzero.train.resolve.sizes import size_level
 
 _ROLES = ("selfplay", "evaluation")

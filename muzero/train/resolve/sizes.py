@@ -10,16 +10,12 @@ import math
 from typing import NamedTuple
 
 from muzero.config.schema import Config
-from muzero.runtime.hardware import hardware_of, num_workers, searching_gpus
+from muzero.runtime.hardware import Power, core_minutes, hardware_of, searching_gpus
 from muzero.train.resolve.command import Command, Settings, value_of
 
 BASE_MINUTES = 16.0
 """Level `n` begins at `4 ** n` times this many core minutes."""
 MAX_LEVEL = 8
-CORES_PER_GPU = 100
-"""An estimate, for the networks of the middle levels."""
-MAX_SURPLUS = 4
-"""Beyond it, a larger network would only slow the weaker side down."""
 BASE_LEARNER_STEPS = 6_250
 BASE_ENV_STEPS = 320_000
 """About what the board network does in `BASE_MINUTES`. They convert budgets of steps."""
@@ -68,42 +64,6 @@ SLOW_LEVEL = 4
 FEW_GAMES = 40
 """From that level, one core would need an hour for the usual evaluation."""
 SLOW_MOVES: Settings = {"runtime.deadline_seconds": 600.0, "runtime.watchdog_seconds": 600.0}
-
-
-class Power(NamedTuple):
-    """The compute of each side of a run, in cores."""
-
-    learning: float
-    searching: float
-
-    @classmethod
-    def of(cls, config: Config) -> "Power":
-        """Returns what the run's roles get of its hardware."""
-        runtime = config.runtime
-        cores, gpus = hardware_of(config)
-        replicas = config.learner.replicas
-        on_gpus = searching_gpus(config)
-        learners = replicas * (1 if gpus else runtime.learner_threads)
-        searching = CORES_PER_GPU * on_gpus or max(min(num_workers(config), cores - learners), 1)
-        if gpus:
-            is_shared = runtime.kind == "local" or gpus <= replicas
-            return cls(CORES_PER_GPU * (replicas - is_shared * on_gpus), searching)
-        is_concurrent = cores > 1 and (runtime.kind == "ray" or runtime.overlap)
-        share = 1.0 if is_concurrent else 0.5
-        return cls(share * min(learners, cores), share * searching)
-
-    @property
-    def surplus(self) -> float:
-        """The factor by which the searches can grow before the learner waits for them."""
-        return max(self.searching / self.learning, 1.0)
-
-
-def core_minutes(config: Config) -> float | None:
-    """Returns the compute of a run with a time limit. A surplus of one side counts less."""
-    if config.runtime.minutes is None:
-        return None
-    weaker, stronger = sorted(Power.of(config))
-    return 2 * config.runtime.minutes * math.sqrt(weaker * min(stronger, MAX_SURPLUS * weaker))
 
 
 def size_level(config: Config) -> int:

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from muzero.config.algorithms import ALGORITHMS
 from muzero.config.networks import MLPConfig
+from muzero.config.presets import group_settings
 from muzero.config.replay import ReplayConfig
 from muzero.config.schema import Config
 from muzero.config.validate import problems
@@ -11,6 +12,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.registry import has_two_players, make_spec
 from muzero.envs.task.description import TaskDescription
 from muzero.envs.task.probe import HISTORIES
+from muzero.layouts.base import Unsuitable
 from muzero.runtime.hardware import hardware_of
 from muzero.train.resolve import observations, recorded
 from muzero.train.resolve.budget import Effort, schedule
@@ -18,8 +20,6 @@ from muzero.train.resolve.command import (
     Choice,
     Command,
     Settings,
-    Unsuitable,
-    group_settings,
     source_config,
     unset,
     value_of,

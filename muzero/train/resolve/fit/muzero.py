@@ -11,9 +11,10 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.interface import DERIVED, saved_interface, saved_layout
 from muzero.envs.registry import describe_env, has_two_players, make_spec
 from muzero.envs.task.description import TaskDescription
+from muzero.layouts.base import Unsuitable
 from muzero.layouts.registry import all_layouts, as_entry, network_layout
 from muzero.train.resolve import entities, games
-from muzero.train.resolve.command import Command, Unsuitable, source_config
+from muzero.train.resolve.command import Command, source_config
 from muzero.train.resolve.requirements import CHANCE_CODES, Requirements, of_layout, why_unmet
 
 
@@ -59,7 +60,7 @@ def fit(command: Command) -> Command:
             "the board network"
         )
     else:
-        source = source_config(command.composed)
+        source = command.source
         stated = getattr(env, "stochastic", None)
         has_chance = (task.has_chance if stated is None else stated) or _source_has(
             source, "has_chance"
@@ -118,7 +119,7 @@ def _is_backgammon(env: EnvConfig) -> bool:
 def _describe(command: Command) -> TaskDescription:
     """Keeps the layout of `init_from` if it fits, since its release may have found another one."""
     task = command.describe("any")
-    source = source_config(command.composed)
+    source = command.source
     theirs = saved_layout(source.env) if source else None
     if theirs is None or task.found is None or theirs.name == task.layout:
         return task

@@ -4,10 +4,11 @@ from dataclasses import replace
 from operator import attrgetter
 
 from muzero.config.environments import GymConfig
+from muzero.config.presets import block
 from muzero.config.schema import Config
 from muzero.config.validate import check
 from muzero.envs.registry import make_spec
-from muzero.train.resolve.command import Command, block
+from muzero.train.resolve.command import Command
 
 LARGE_MOVE = 1_536
 """Numbers in a frame and a policy above which fewer moves are kept and processed at once."""
