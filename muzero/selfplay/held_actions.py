@@ -1,15 +1,14 @@
-"""Random actions that are held for heavy-tailed durations (ez-greedy; Dabney et al., 2021).
-
-Shapes: `B` games, `A` actions, `D` action dimensions.
-"""
+"""Random actions that are held for heavy-tailed durations (ez-greedy; Dabney et al., 2021)."""
 
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
-from muzero.envs.actions import ActionArray, BoolArray
 from muzero.envs.base import EnvSpec, TimeStep
+from muzero.replay.episode import UNKNOWN
+from muzero.selfplay.exploration import Explorer
+from muzero.selfplay.turn import Turn
 
 DURATION_EXPONENT, LONGEST = 1.6, 64
 """Durations follow a Zipf distribution, of which 44 % are one step and 7 % are `LONGEST`."""
@@ -19,15 +18,13 @@ OVERSHOOT = 1.5
 """Continuous actions are scaled by this and clipped, so that a third are at their bounds."""
 
 
-class HeldActions:
+class HeldActions(Explorer):
     """Interrupts the policy with held random actions, since independent ones would cancel out.
 
     Before the first learner step, all actions are random. So are most actions of every other game
     while rewards are rare, and half of these games never hold an action, which suits puzzles. An
     action is released early if it changes nothing or leads back to where it began, as when walking
     into a wall or turning on the spot.
-
-    Random numbers come from the caller's generator, and none are used if `rate` is 0.
 
     Args:
         rate: Initial probability that a random action starts at a step, on average over the games.
@@ -43,28 +40,16 @@ class HeldActions:
         self._longest = np.where(index % 4 == 2, 1, longest)
         self._left = np.zeros(num_games, np.int64)
         self._held = spec.actions.zeros(num_games)
-        self._origin = np.zeros((num_games if rate else 0, *spec.frame_shape), spec.frame_dtype)
+        self._origin = np.zeros((num_games, *spec.frame_shape), spec.frame_dtype)
 
-    def replace(
-        self,
-        action: ActionArray,
-        step: TimeStep,
-        learner_step: int,
-        num_rewards: int,
-        rng: np.random.Generator,
-    ) -> BoolArray:
-        """Overwrites some of the actions `[B]` or `[B, D]`, and returns `[B]` which.
-
-        Args:
-            num_rewards: Number of steps so far whose reward was not 0.
-        """
-        if self._rate == 0.0:
-            return np.zeros(len(action), np.bool_)
+    def after_search(self, turn: Turn, rng: np.random.Generator) -> None:
+        """Starts new random actions, and plays those that are held."""
+        step, learner_step = turn.step, turn.learner_step
         rate = self._rate * max(1.0 / (1.0 + learner_step / DECAY_STEPS), FINAL_FRACTION)
         rates = rate * self._ladder if learner_step else 1.0
-        rates = np.maximum(rates, self._seeks_rewards / (1.0 + num_rewards))
+        rates = np.maximum(rates, self._seeks_rewards / (1.0 + turn.totals.rewarded_steps))
         self._left[~self._actions.is_valid(step.legal, self._held)] = 0
-        starts = (self._left == 0) & (rng.random(len(action)) < rates)
+        starts = (self._left == 0) & (rng.random(len(rates)) < rates)
         if starts.any():
             fresh = self._actions.random_moves(step.legal[starts], rng)
             if self._actions.num_coordinates:
@@ -73,26 +58,29 @@ class HeldActions:
             self._held[starts], self._origin[starts] = fresh, step.frame[starts]
             self._left[starts] = np.minimum(duration, self._longest[starts])
         is_held = self._left > 0
-        action[is_held] = self._held[is_held]
         self._left -= is_held
-        return is_held
+        turn.action[is_held] = self._held[is_held]
+        # They have no policy target, so that returns can stop before them.
+        turn.policy[is_held] = 0.0
+        turn.has_policy[is_held] = False
+        turn.behaviour[is_held] = UNKNOWN
 
-    def release(self, before: TimeStep, after: TimeStep) -> None:
+    def observe(self, turn: Turn, after: TimeStep) -> None:
         """Ends the held actions whose episodes ended with this step, or that lead nowhere."""
         if not self._left.any():
             return
         is_over = after.terminated | after.truncated
-        for frame in (before.frame, self._origin):
+        for frame in (turn.step.frame, self._origin):
             is_over |= (after.frame == frame).reshape(len(frame), -1).all(1)
         self._left[is_over] = 0
 
     def state(self) -> dict[str, npt.NDArray[Any]]:
         """Returns the arrays for `restore`."""
-        return {name: x.copy() for name, x in self._arrays().items()} if self._rate else {}
+        return {name: x.copy() for name, x in self._arrays().items()}
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]]) -> None:
-        """Restores the result of `state`. If it was empty, no action is held."""
-        for name, array in self._arrays().items() if self._rate else ():
+        """Restores the result of `state`. Without it, no action is held."""
+        for name, array in self._arrays().items():
             array[:] = arrays.get(name, 0)
 
     def _arrays(self) -> dict[str, npt.NDArray[Any]]:

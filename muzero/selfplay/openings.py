@@ -9,6 +9,9 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.config.schema import SelfPlayConfig
+from muzero.envs.base import TimeStep
+from muzero.selfplay.exploration import Explorer
+from muzero.selfplay.turn import Turn
 
 BoolArray = npt.NDArray[np.bool_]
 IntArray = npt.NDArray[np.int64]
@@ -18,7 +21,7 @@ _PREFIX = "fork_"  # prefix of the checkpoint arrays
 _NOTHING = np.zeros(())
 
 
-class Openings:
+class Openings(Explorer):
     """Chooses the opening moves of `B` games, which are neither searched nor trained on.
 
     Random openings: with probability `opening_fraction`, a game starts with 1 to
@@ -32,13 +35,14 @@ class Openings:
     forced move is replayed unchanged. In stochastic environments a replayed move may be illegal;
     the opening then ends with a random move.
 
-    Random numbers come from the caller's generator, and none are used for disabled features.
+    No random numbers are used for disabled features.
     """
 
     def __init__(self, num_games: int, config: SelfPlayConfig) -> None:
         self._opening_fraction = config.opening_fraction if config.max_opening_moves > 0 else 0.0
         self._most_random = config.max_opening_moves
         self._fork_fraction = config.fork_fraction if config.max_fork_moves > 0 else 0.0
+        self._most_moves = self.most_moves(config)
         self._left = np.zeros(num_games, np.int64)
         most = config.max_fork_moves if self._fork_fraction > 0 else 0
         self._forks: dict[str, npt.NDArray[Any]] = {
@@ -62,22 +66,22 @@ class Openings:
         """`[B]` mask of the games whose next move is an opening move."""
         return self._left > 0
 
-    def draw(self, fresh: BoolArray, rng: np.random.Generator) -> None:
-        """Choose openings for the games `fresh` `[B]`, which are at their initial position."""
-        count, forks = int(fresh.sum()), self._forks
-        self._left[fresh] = 0
+    def begin(self, is_new: BoolArray, rng: np.random.Generator) -> None:
+        """Choose openings for the games `is_new` `[B]`, which are at their initial position."""
+        count, forks = int(is_new.sum()), self._forks
+        self._left[is_new] = 0
         if self._most_random > 0 or self._fork_fraction > 0:
             coin = rng.random(count)
         if self._most_random > 0:
             opened = coin < self._opening_fraction
-            self._left[fresh] = opened * rng.integers(1, self._most_random + 1, count)
+            self._left[is_new] = opened * rng.integers(1, self._most_random + 1, count)
         if self._fork_fraction == 0:
             return
-        forks["is_random"][fresh] = self._left[fresh] > 0
-        forks["is_fork"][fresh] = False
+        forks["is_random"][is_new] = self._left[is_new] > 0
+        forks["is_fork"][is_new] = False
         num_sources = min(int(forks["count"][0]), NUM_SOURCES)
         border = self._opening_fraction + self._fork_fraction
-        forked = np.flatnonzero(fresh)[(coin >= self._opening_fraction) & (coin < border)]
+        forked = np.flatnonzero(is_new)[(coin >= self._opening_fraction) & (coin < border)]
         if num_sources == 0 or len(forked) == 0:
             return
         source = rng.integers(num_sources, size=len(forked))
@@ -85,31 +89,28 @@ class Openings:
         forks["script"][forked] = forks["sources"][source]
         self._left[forked] = rng.integers(forks["lengths"][source]) + 1
 
-    def actions(
-        self, legal: BoolArray, moves: IntArray, rng: np.random.Generator
-    ) -> npt.NDArray[np.intp]:
-        """Return the next moves of the games that are in their opening.
-
-        Args:
-            legal: `[n, A]` legal action mask of the `running` games, in order.
-            moves: `[B]` number of moves made so far in each game.
-
-        Returns:
-            `[n]` legal actions.
-        """
-        allowed = legal
+    def before_search(self, turn: Turn, rng: np.random.Generator) -> None:
+        """Chooses the next moves of the games that are in their opening."""
+        running = self.running
+        if not running.any():
+            return
+        allowed = turn.step.legal[running]
         if self._fork_fraction > 0:
-            allowed = self._steer(legal, moves)
-        return np.argmax(rng.random(legal.shape) * allowed, axis=1)
+            allowed = self._steer(allowed, turn.moves)
+        turn.action[running] = np.argmax(rng.random(allowed.shape) * allowed, axis=1)
+        turn.has_action[running] = True
+        turn.is_sampled[running] = False
+        turn.is_searched[running] = False
 
-    def advance(self, action: npt.NDArray[np.integer], moves: IntArray, ended: BoolArray) -> None:
-        """Record each game's `action`, played after `moves` moves, and if it `ended`. All `[B]`."""
+    def observe(self, turn: Turn, after: TimeStep) -> None:
+        """Counts the moves, and keeps the first ones of finished games as sources of forks."""
         if self._fork_fraction > 0:
             played = self._forks["played"]
-            noted = np.flatnonzero(moves < played.shape[1])
-            played[noted, moves[noted]] = action[noted]
+            noted = np.flatnonzero(turn.moves < played.shape[1])
+            played[noted, turn.moves[noted]] = turn.action[noted]
+            ended = after.terminated | after.truncated
             over = np.flatnonzero(ended & ~self._forks["is_random"])
-            self._keep_sources(over[-NUM_SOURCES:], moves + 1)
+            self._keep_sources(over[-NUM_SOURCES:], turn.moves + 1)
         self._left = np.maximum(self._left - 1, 0)
 
     def state(self) -> dict[str, npt.NDArray[Any]]:
@@ -124,8 +125,18 @@ class Openings:
 
         If it was saved without forks or with a different `max_fork_moves`, the running games are
         neither forks nor fork sources, and the list of sources starts empty.
+
+        Raises:
+            ValueError: A running opening is longer than the settings now allow.
         """
-        self._left[:] = arrays["opening_left"]
+        left = arrays["opening_left"]
+        longest = int((arrays["moves"] + left)[left > 0].max(initial=0))
+        if longest > self._most_moves:
+            raise ValueError(
+                f"an opening of {longest} moves had begun, and at most {self._most_moves} are "
+                "allowed now"
+            )
+        self._left[:] = left
         saved = {name: arrays.get(_PREFIX + name, _NOTHING) for name in self._forks}
         fits = all(saved[name].shape == array.shape for name, array in self._forks.items())
         for name, array in self._forks.items():

@@ -22,55 +22,6 @@ ITSELF = -1
 _PREFIX = "league_"  # of the arrays in a checkpoint
 
 
-class NoOpponents:
-    """Plain self-play: the learner plays both sides of every game."""
-
-    def watch(self, model: SearchModel | ModelPair) -> Any:
-        """Returns the model through which the learner's weights must be loaded."""
-        return model
-
-    def exchange(self, version: int) -> None:
-        """Synchronizes with the league if that is due. Called before each move."""
-
-    def seat(self, fresh: BoolArray) -> None:
-        """Assigns opponents to the games in the mask `fresh` `[B]`, which are about to start."""
-
-    def note_games(self, ended: BoolArray, scores: npt.NDArray[np.float64]) -> None:
-        """Records the games in the mask `ended` `[B]`, given player 0's `scores` `[B]`."""
-
-    def decide(
-        self,
-        rows: RowArray,
-        to_play: npt.NDArray[np.integer],
-        own: MoveSearcher,
-        search: Callable[[MoveSearcher, RowArray], Decision],
-        values: Callable[[RowArray], npt.NDArray[np.floating]],
-    ) -> Decision:
-        """Searches the games `rows` `[n]` (ascending), each with the model of the player to move.
-
-        Args:
-            to_play: `[B]` player to move.
-            own: The learner's searcher.
-            search: Runs a searcher on a subset of the games.
-            values: Returns the learner's value estimates for a subset of the games.
-        """
-        return search(own, rows)
-
-    def report(self) -> dict[str, float]:
-        """Returns the league metrics by name."""
-        return {}
-
-    def state(self) -> tuple[dict[str, npt.NDArray[Any]], dict[str, Any]]:
-        """Returns the arrays and JSON for `restore` and `restore_games`, saved with self-play's."""
-        return {}, {}
-
-    def restore(self, meta: dict[str, Any]) -> None:
-        """Restores the result of `state`, except for the running games."""
-
-    def restore_games(self, arrays: dict[str, npt.NDArray[Any]], meta: dict[str, Any]) -> None:
-        """Restores the opponents of the saved games."""
-
-
 class WatchedModel:
     """Wraps the learner's model and keeps its latest weights, from which snapshots are saved."""
 
@@ -88,7 +39,7 @@ class WatchedModel:
         return getattr(self._model, name)
 
 
-class Opponents(NoOpponents):
+class Opponents:
     """Assigns league opponents to some of `B` games, and searches their moves with their weights.
 
     The opponent that the league chooses gets the next `B / num_opponents` games that start, with
@@ -189,7 +140,14 @@ class Opponents(NoOpponents):
         search: Callable[[MoveSearcher, RowArray], Decision],
         values: Callable[[RowArray], npt.NDArray[np.floating]],
     ) -> Decision:
-        """Searches the games `rows` `[n]` in one batch per player to move."""
+        """Searches the games `rows` `[n]` (ascending) in one batch per player to move.
+
+        Args:
+            to_play: `[B]` player to move.
+            own: The learner's searcher.
+            search: Runs a searcher on a subset of the games.
+            values: Returns the learner's value estimates for a subset of the games.
+        """
         places = np.where(to_play[rows] == self._seat[rows], ITSELF, self._place[rows])
         if (places == ITSELF).all():
             return search(own, rows)

@@ -1,6 +1,6 @@
 """Lets self-play follow plans, which reach the rare end of a level and test the model on the way.
 
-Shapes: `B` games, `n` searched games, `A` actions, `*O` observation shape.
+Shapes: `B` games.
 """
 
 import math
@@ -12,20 +12,23 @@ import numpy.typing as npt
 from mcts.graph.storage import States
 from muzero.envs.actions import ActionArray, BoolArray
 from muzero.envs.base import TimeStep
+from muzero.planning import novelty
 from muzero.planning.frontier import CLOSED, Frontier
 from muzero.planning.model import PackedModel
-from muzero.planning.novelty import Explorer
 from muzero.planning.planner import Move, Plan, Planner, state_key
+from muzero.selfplay.exploration import Explorer
+from muzero.selfplay.guesses import Guess
+from muzero.selfplay.turn import Turn
 
-NO_PLAN = -1
 
-
-class PlannedMoves:
+class PlannedMoves(Explorer):
     """Plans toward new situations until rewards appear, and then toward those.
 
     Args:
         num_simulations: See `SelfPlayConfig.graph_simulations`.
         familiar_count: See `SelfPlayConfig`.
+        needs_targets: Whether planned moves get a tree search too, for the learner's targets.
+        assumes_no_chance: Whether the run chose plans only because it had seen no chance.
     """
 
     def __init__(
@@ -35,10 +38,17 @@ class PlannedMoves:
         num_simulations: int,
         max_moves: int | None,
         familiar_count: int | None = None,
+        *,
+        needs_targets: bool,
+        assumes_no_chance: bool,
     ) -> None:
+        self.relies_on = frozenset({Guess.USELESS_LOOPS})  # a plan never waits
+        if assumes_no_chance:
+            self.relies_on |= {Guess.NO_CHANCE}
+        self._needs_targets = needs_targets
         per_move = -(-num_simulations // model.config.exploring_moves_per_budget)
         self._model = model
-        self._explorer = Explorer(model, num_simulations, per_move, familiar_count)
+        self._explorer = novelty.Explorer(model, num_simulations, per_move, familiar_count)
         self._frontier = None if familiar_count is None else Frontier()
         self._planner = Planner(
             model,
@@ -53,19 +63,13 @@ class PlannedMoves:
         self._seeks_states = np.zeros(num_games, np.bool_)
         """`[B]` the episodes that ignore local patterns, and only head for the frontier."""
 
-    def actions(
-        self, rows: npt.NDArray[np.intp], observation: npt.NDArray[Any], legal: BoolArray
-    ) -> tuple[npt.NDArray[np.int32], int]:
-        """Updates the plans of the games `rows` `[n]`.
-
-        Args:
-            observation, legal: `[B, *O]` and `[B, A]`, of all games.
-
-        Returns:
-            Their next actions `[n]` or `NO_PLAN`, and the simulations that this took.
-        """
+    def before_search(self, turn: Turn, rng: np.random.Generator) -> None:
+        """Chooses the next action of each game that has a plan, once the model has trained."""
+        rows = np.flatnonzero(turn.is_sampled)
+        if turn.learner_step == 0 or len(rows) == 0:
+            return
         before = sum(plan.num_simulations for plan in self._plans)
-        states = self._model.observe(observation)
+        states, legal = self._model.observe(turn.observation), turn.step.legal
         explores = rows < len(self._plans) * self._exploring_fraction()
         exploits = ~explores & self._model.is_trusted
         seeks_patterns = explores & ~self._seeks_states[rows]
@@ -73,12 +77,13 @@ class PlannedMoves:
             games = rows[is_its]
             planner.update([self._plans[game] for game in games], states[games], legal[games])
         self._plan_to_frontier(rows[explores], states, legal)
+        turn.totals.simulations += sum(plan.num_simulations for plan in self._plans) - before
 
-        actions = np.full(len(rows), NO_PLAN, np.int32)
-        for index in np.flatnonzero(explores | exploits):
-            if moves := self._plans[rows[index]].moves:
-                actions[index] = moves[0].action
-        return actions, sum(plan.num_simulations for plan in self._plans) - before
+        for game in rows[explores | exploits]:
+            if moves := self._plans[game].moves:
+                turn.action[game] = moves[0].action
+                turn.has_action[game] = True
+                turn.is_searched[game] = self._needs_targets
 
     def _exploring_fraction(self) -> float:
         progress = self._num_rewards / self._model.config.enough_rewards
@@ -115,10 +120,11 @@ class PlannedMoves:
             child = CLOSED if after.terminated[game] else reached[game]
             self._frontier.add_move(state_key(states[game]), int(action[game]), child)
 
-    def advance(self, observation: npt.NDArray[Any], action: ActionArray, after: TimeStep) -> None:
-        """Records the moves `[B]` that were played at `observation`, and their results."""
+    def observe(self, turn: Turn, after: TimeStep) -> None:
+        """Counts the situations and rewards that the moves met, and advances the plans."""
+        action = turn.action
         if self._num_rewards < self._model.config.enough_rewards:
-            states = self._model.observe(observation)
+            states = self._model.observe(turn.observation)
             self._explorer.situations.add(states, action)
             self._extend_frontier(states, action, after)
             self._num_rewards += int(
@@ -126,9 +132,8 @@ class PlannedMoves:
             )
         for plan, each in zip(self._plans, action.tolist(), strict=True):
             plan.advance(each)
-        self.begin(after.terminated | after.truncated)
 
-    def begin(self, is_new: BoolArray) -> None:
+    def begin(self, is_new: BoolArray, rng: np.random.Generator) -> None:
         """Drops the plans of the games `[B]` that start an episode."""
         for game in np.flatnonzero(is_new):
             self._plans[game] = Plan()

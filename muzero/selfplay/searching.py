@@ -62,14 +62,6 @@ class Decision(NamedTuple):
     num_simulations: npt.NDArray[np.int32]
     """`[n]` simulations run."""
 
-    @classmethod
-    def without_search(cls, action: ActionArray, num_actions: int) -> "Decision":
-        """Returns the decision for discrete actions `[n]`, which has no targets."""
-        policy = np.zeros((len(action), num_actions), np.float32)
-        zeros = np.zeros(len(action), np.float32)
-        counts = zeros.astype(np.int32)
-        return cls(action.copy(), policy, policy.copy(), zeros > 0.0, zeros, zeros.copy(), counts)
-
 
 class CountedModel:
     """Forwards the search's requests to `model` and counts them. Use one per search thread."""

@@ -18,6 +18,7 @@ from muzero.runtime.local import LocalRuntime
 from muzero.runtime.memory import memory_need
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
 from muzero.runtime.players import agent_player, load_agent
+from tests.selfplay.playing import in_opening
 
 BOARD = ("experiment=tictactoe", "debug=smoke", "runtime.overlap=false", "runtime.device=cpu")
 RULES = "search.dynamics=rules"
@@ -42,7 +43,7 @@ def test_selfplay_searches_from_the_current_game_states(kind, overrides):
     assert isinstance(selfplay.model, NetworkRulesModel)
     depths = set()
     for _ in range(12):
-        searched = np.flatnonzero(~selfplay.openings.running)
+        searched = np.flatnonzero(~in_opening(selfplay))
         positions = [state.clone() for state in selfplay.env.states(searched.tolist())]
         selfplay.play(0)
         if not len(searched):

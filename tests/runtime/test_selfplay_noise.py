@@ -10,6 +10,7 @@ from muzero.config.compose import compose
 from muzero.metrics import read_rows
 from muzero.runtime.assembly.components import Builder
 from tests.runtime.runs import make_run
+from tests.selfplay.playing import in_opening
 
 SMALL = ("experiment=tictactoe", "debug=smoke", "selfplay.num_games=5", "search.num_simulations=6")
 
@@ -31,7 +32,7 @@ def test_noise_is_sampled_once_per_move_over_legal_actions(kind, monkeypatch):
     monkeypatch.setattr(searching, "draw_noise", recording_sample)
     monkeypatch.setattr(selfplay.search, "begin", beginning)
     for move in range(4):
-        searched = ~selfplay.openings.running
+        searched = ~in_opening(selfplay)
         legal = selfplay.legal[searched]
         selfplay.play(0)
         assert len(sampled) == len(begun) == move + 1

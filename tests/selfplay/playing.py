@@ -5,9 +5,13 @@ from typing import Any
 import numpy as np
 import torch
 
+from muzero.envs.actions import PLAIN
+from muzero.envs.base import TimeStep
 from muzero.replay import ReplayBuffer, Segment
 from muzero.runtime.assembly.components import Builder
-from muzero.selfplay import SelfPlay
+from muzero.selfplay import SelfPlay, Totals
+from muzero.selfplay.openings import Openings
+from muzero.selfplay.turn import Turn
 
 
 def noisy_weights(builder: Builder, seed: int) -> dict[str, torch.Tensor]:
@@ -17,6 +21,27 @@ def noisy_weights(builder: Builder, seed: int) -> dict[str, torch.Tensor]:
         name: value + 0.1 * torch.randn(value.shape, generator=generator)
         for name, value in builder.network().state_dict().items()
     }
+
+
+def position(legal: np.ndarray, frame: float = 0.0) -> TimeStep:
+    """Returns positions with the masks `legal` `[B, A]`."""
+    frames = np.full((len(legal), 2), frame, np.float32)
+    return TimeStep.standing(frames, legal, np.zeros(len(legal), np.int32))
+
+
+def turn_at(step: TimeStep, action: Any, *, moves: Any = 0, learner_step: int = 0) -> Turn:
+    """Returns a turn in which the search has chosen `action`."""
+    num_games, num_actions = step.legal.shape
+    numbers = np.full(num_games, moves, np.int64)
+    turn = Turn(step, step.frame, numbers, learner_step, Totals(), PLAIN, num_actions)
+    turn.action[:] = action
+    turn.has_policy[:] = True
+    return turn
+
+
+def in_opening(selfplay: SelfPlay) -> np.ndarray:
+    [openings] = [each for each in selfplay.explorers if isinstance(each, Openings)]
+    return openings.running
 
 
 def fill(selfplay: SelfPlay, replay: ReplayBuffer, num_positions: int) -> None:

@@ -6,8 +6,9 @@ import pytest
 from muzero.config.compose import compose
 from muzero.runtime.assembly.components import Builder
 from muzero.selfplay.epsilon_ladder import EpsilonLadder
+from tests.selfplay.playing import position, turn_at
 
-LEGAL = np.array([[True, False, True, True]])
+STEP = position(np.tile([True, False, True, True], (4, 1)))
 
 
 def test_epsilons_match_the_paper() -> None:
@@ -17,38 +18,36 @@ def test_epsilons_match_the_paper() -> None:
     assert EpsilonLadder(1, 0.4).chances.tolist() == [0.4]
 
 
+def played(ladder, chosen, rng, policy=0.25):
+    """Returns a turn of four games, of which the third is in its opening."""
+    turn = turn_at(STEP, chosen)
+    turn.policy[:] = policy
+    turn.is_sampled[2] = False
+    ladder.after_search(turn, rng)
+    return turn
+
+
 def test_moves_are_replaced_by_legal_ones_at_each_games_rate() -> None:
     ladder, rng = EpsilonLadder(4, 0.6), np.random.default_rng(0)
-    rows = np.array([0, 1, 3])  # the third game is not searched
-    legal, chosen = np.repeat(LEGAL, 3, axis=0), np.array([2, 2, 2])
-    played = np.stack([ladder.replace(rows, chosen, legal, rng) for _ in range(20_000)])
+    actions = np.stack([played(ladder, 2, rng).action for _ in range(20_000)])
     # One random move in three equals the search's choice.
-    expected = ladder.chances[rows] * 2 / 3
-    np.testing.assert_allclose((played != 2).mean(axis=0), expected, atol=0.01)
-    assert set(np.unique(played)) == {0, 2, 3}
-    others = played[:, 0][played[:, 0] != 2]
+    expected = ladder.chances * [1, 1, 0, 1] * 2 / 3
+    np.testing.assert_allclose((actions != 2).mean(axis=0), expected, atol=0.01)
+    assert set(np.unique(actions)) == {0, 2, 3}
+    others = actions[:, 0][actions[:, 0] != 2]
     assert (others == 0).mean() == pytest.approx(0.5, abs=0.03)
 
 
-def test_mix_matches_action_frequencies() -> None:
+def test_behaviour_probabilities_match_action_frequencies() -> None:
     ladder, rng = EpsilonLadder(4, 0.6), np.random.default_rng(0)
-    rows, policy = np.array([0, 3]), np.array([[0.7, 0.0, 0.2, 0.1]])
-    legal = np.repeat(LEGAL, 2, axis=0)
-    made = np.zeros((2, 4))
-    for chosen in rng.choice(4, (20_000, 2), p=policy[0]):
-        made[[0, 1], ladder.replace(rows, chosen, legal, rng)] += 1 / 20_000
-    chances = ladder.mix(rows, np.repeat(policy, 2, axis=0), legal)
-    np.testing.assert_allclose(chances, made, atol=0.01)
-    np.testing.assert_allclose(chances.sum(axis=1), 1.0)
-
-
-def test_zero_epsilon_uses_no_random_numbers() -> None:
-    rng, untouched = np.random.default_rng(1), np.random.default_rng(1)
-    chosen = np.array([2])
-    ladder, policy = EpsilonLadder(4, 0.0), np.full((1, 4), 0.25)
-    assert ladder.replace(np.array([0]), chosen, LEGAL, rng) is chosen
-    assert ladder.mix(np.array([0]), policy, LEGAL) is policy
-    assert rng.random() == untouched.random()
+    policy, games = np.array([0.7, 0.0, 0.2, 0.1]), [0, 3]
+    made, recorded = np.zeros((2, 2, 4))
+    for chosen in rng.choice(4, (20_000, 4), p=policy):
+        turn = played(ladder, chosen, rng, policy)
+        made[[0, 1], turn.action[games]] += 1 / 20_000
+        recorded[[0, 1], turn.action[games]] = turn.behaviour[games]
+    np.testing.assert_allclose(recorded, made, atol=0.01)
+    np.testing.assert_allclose(recorded.sum(axis=1), 1.0, rtol=1e-6)
 
 
 def test_self_play_explores_and_records_behaviour_probabilities() -> None:

@@ -23,6 +23,15 @@ def test_restore_continues_identically(settings) -> None:
         np.testing.assert_array_equal(one.observation, other.observation)
 
 
+def test_only_enabled_explorers_take_part() -> None:
+    def names(*settings: str) -> list[str]:
+        selfplay = Builder.of(compose([*SMALL, *settings])).selfplay()
+        return [type(each).__name__ for each in selfplay.explorers]
+
+    assert names() == ["Openings"]
+    assert names(*EXPLORES) == ["Openings", "EpsilonLadder", "HeldActions"]
+
+
 def test_a_run_that_used_the_removed_setting_continues_its_episodes(tmp_path, caplog) -> None:
     config = compose(SMALL)
     file = save_config(config, tmp_path)

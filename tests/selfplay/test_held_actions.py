@@ -1,31 +1,34 @@
 """Random actions are held, stay legal, and end where holding them would be useless."""
 
 from dataclasses import replace
+from itertools import pairwise
 
 import numpy as np
 
 from muzero.config.compose import compose
-from muzero.envs.base import TimeStep
 from muzero.envs.registry import make_spec
 from muzero.selfplay.held_actions import HeldActions
+from tests.selfplay import playing
 
 GAMES, GREEDY = 400, 2
 SPEC = make_spec(compose(["env=gym", "env.id=MountainCar-v0"]).env)
 
 
 def position(time, legal=(True, True, True)):
-    frame = np.full((GAMES, 2), time, np.float32)
-    return TimeStep.standing(frame, np.tile(legal, (GAMES, 1)), np.zeros(GAMES, np.int32))
+    return playing.position(np.tile(legal, (GAMES, 1)), time)
 
 
-def play(steps, *, learner_step=0, num_rewards=1_000, rate=0.1):
+def play(steps, *, learner_step=0, num_rewards=1_000):
     """Returns the actions and whether they were random, both `[T, B]`."""
-    held, rng = HeldActions(GAMES, rate, SPEC), np.random.default_rng(0)
-    actions, flags = np.full((len(steps) - 1, GAMES), GREEDY), []
-    for action, before, after in zip(actions, steps, steps[1:], strict=False):
-        flags.append(held.replace(action, before, learner_step, num_rewards, rng))
-        held.release(before, after)
-    return actions, np.array(flags)
+    held, rng = HeldActions(GAMES, 0.1, SPEC), np.random.default_rng(0)
+    turns = []
+    for before, after in pairwise(steps):
+        turn = playing.turn_at(before, GREEDY, learner_step=learner_step)
+        turn.totals.rewarded_steps = num_rewards
+        held.after_search(turn, rng)
+        held.observe(turn, after)
+        turns.append(turn)
+    return np.array([x.action for x in turns]), np.array([~x.has_policy for x in turns])
 
 
 def repeats(actions):
@@ -60,4 +63,3 @@ def test_rate_falls_with_training_and_rewards():
     actions, is_random = play(still, learner_step=10**6, num_rewards=0)
     assert is_random[:, ::2].all() and abs(is_random[:, 1::2].mean() - 0.005) < 0.003
     assert (actions[~is_random] == GREEDY).all()
-    assert not play(still, rate=0.0, num_rewards=0)[1].any()

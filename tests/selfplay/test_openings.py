@@ -1,6 +1,7 @@
 """Random openings, and forks that replay an earlier game up to a move and then deviate."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 import numpy as np
 import numpy.typing as npt
@@ -11,6 +12,7 @@ from muzero.config.schema import SelfPlayConfig
 from muzero.runtime.assembly.components import Builder
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.openings import NUM_SOURCES, Openings
+from tests.selfplay.playing import position, turn_at
 
 NUM_GAMES, NUM_ACTIONS, LENGTH = 5, 4, 9
 Game = tuple[int, ...]
@@ -25,27 +27,29 @@ class Played:
         self.moves = np.zeros(NUM_GAMES, np.int64)
         self.rows: list[list[int]] = [[] for _ in range(NUM_GAMES)]
         self.opened = np.zeros(NUM_GAMES, np.int64)
-        self.openings.draw(np.ones(NUM_GAMES, np.bool_), self.rng)
+        self.openings.begin(np.ones(NUM_GAMES, np.bool_), self.rng)
 
     def games(self, number: int) -> Iterator[tuple[Game, int]]:
         """Yield finished games in order, each with its number of opening moves."""
         while number > 0:
             running = self.openings.running
-            action = np.array([self.choose(len(row)) for row in self.rows])
-            legal = np.tile(self.legal, (int(running.sum()), 1))
-            action[running] = self.openings.actions(legal, self.moves, self.rng)
+            step = position(np.tile(self.legal, (NUM_GAMES, 1)))
+            turn = turn_at(step, [self.choose(len(row)) for row in self.rows], moves=self.moves)
+            self.openings.before_search(turn, self.rng)
+            action = turn.action
+            assert (turn.is_sampled == ~running).all() and (turn.is_searched == ~running).all()
             assert self.legal[action[running]].all()
             self.opened += running
             for row, move in zip(self.rows, action, strict=True):
                 row.append(int(move))
             ended = np.array([len(row) == LENGTH for row in self.rows])
-            self.openings.advance(action, self.moves, ended)
+            self.openings.observe(turn, replace(step, terminated=ended))
             self.moves += 1
             for row in np.flatnonzero(ended):
                 yield tuple(self.rows[row]), int(self.opened[row])
                 number -= 1
                 self.rows[row], self.moves[row], self.opened[row] = [], 0, 0
-            self.openings.draw(ended, self.rng)
+            self.openings.begin(ended, self.rng)
 
 
 EVERY = np.ones(NUM_ACTIONS, np.bool_)
@@ -126,11 +130,12 @@ def test_an_opening_ends_where_the_repeated_move_is_illegal() -> None:
 def test_only_the_newest_games_are_forked() -> None:
     openings = Openings(1, SelfPlayConfig(fork_fraction=1.0, max_fork_moves=1))
     rng, always = np.random.default_rng(0), np.ones(1, np.bool_)
+    step = position(EVERY[None])
     for game in range(NUM_SOURCES + 10):
-        openings.advance(np.array([game]), np.zeros(1, np.int64), always)
+        openings.observe(turn_at(step, game), replace(step, terminated=always))
     sources = openings.state()["fork_sources"][:, 0]
     assert sorted(sources) == list(range(10, NUM_SOURCES + 10))
-    openings.draw(always, rng)
+    openings.begin(always, rng)
     assert openings.running[0]
 
 

@@ -18,7 +18,7 @@ from muzero.runtime.fleet.worker import SearchWorker
 from muzero.runtime.local import LocalRuntime
 from muzero.runtime.memory import memory_need
 from muzero.selfplay import SelfPlay
-from muzero.selfplay.selfplay import simulations_at
+from muzero.selfplay.schedules import simulations_at
 from muzero.weights import to_arrays
 from tests.runtime.fleet.roles import FleetCalls, Store, lease, small, spec
 from tests.selfplay.playing import assert_same_segments, noisy_weights

@@ -9,7 +9,7 @@ from muzero.config.compose import compose
 from muzero.inference.rules import RulesModel
 from muzero.runtime.assembly.components import Builder
 from muzero.selfplay import SelfPlay
-from tests.selfplay.playing import assert_same_segments
+from tests.selfplay.playing import assert_same_segments, in_opening
 from tests.selfplay.test_playout_caps import CAPS, make, watch
 
 REUSE = ("selfplay.reuse_subtree=true",)
@@ -104,7 +104,7 @@ def test_openings_and_new_games_begin_with_fresh_trees(way, monkeypatch):
     seen = watch(selfplay, monkeypatch)
     num_idle = 0
     for _ in range(30):
-        is_opening, moves = selfplay.openings.running, selfplay.moves.copy()
+        is_opening, moves = in_opening(selfplay), selfplay.moves.copy()
         first_search = (moves == 0) | (selfplay._recorder._length == selfplay._recorder._start)
         before = selfplay.totals.simulations
         selfplay.play(0)

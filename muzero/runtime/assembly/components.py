@@ -15,8 +15,8 @@ from muzero.config.discount import fit_discount
 from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
-from muzero.envs.interface import NO_CHANCE, saved_interface
 from muzero.envs.registry import make_env, make_rules, make_spec
+from muzero.envs.states import SpotCheckedEnv
 from muzero.envs.task.conversion import ConversionCheck
 from muzero.evaluation.acting import Actor
 from muzero.evaluation.agent import Agent
@@ -43,7 +43,6 @@ from muzero.network.models import num_chance_codes
 from muzero.planning.model import idle_value
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
-from muzero.replay.segments import head_length, tail_length
 from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.assembly.initial_weights import load_initial_weights
 from muzero.runtime.assembly.league import join_league
@@ -54,9 +53,11 @@ from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
 from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.assembly.seeds import Role, role_number, role_seed
+from muzero.runtime.assembly.selfplay import make_checks, make_explorers, make_recorder
 from muzero.runtime.assembly.simulator import check_simulator
 from muzero.runtime.assembly.wins import with_wins
 from muzero.selfplay import SelfPlay
+from muzero.selfplay.league_play import LeaguePlay
 from muzero.selfplay.searching import MoveSearcher
 from muzero.selfplay.seats import SeatPlay
 from reanalyze import Refresher
@@ -209,34 +210,51 @@ class Builder:
         # A single player who always took the best result known so far would find no better one.
         if self.spec.num_players == 2:
             settings = with_wins(settings, config, self.spec)
-        searcher: tuple[SearchModel | ModelPair, Search | SearchPair]
+        searcher = self._move_searcher(num_games, settings, model)
+        opponents = join_league(
+            config, num_games, partial(self._plain_searcher, num_games, settings), seed
+        )
+
+        env = make_env(config.env, num_games)
+        if isinstance(searcher.model, RulesModel) and isinstance(env, SpotCheckedEnv):
+            env.spot_check(searcher.model.rules)
+        actions = env.spec.actions
+        if actions.is_row:
+            actions = actions.sampled(num_samples(self.spec, trains=True))
+
+        conversion = self._conversion_check(stops=not config.selfplay.allow_misreading)
+        make = SelfPlay if opponents is None else partial(LeaguePlay, opponents)
+        return make(
+            env,
+            searcher,
+            config.selfplay,
+            make_explorers=partial(make_explorers, config, env, searcher.model),
+            make_recorder=partial(make_recorder, config, env, actions),
+            checks=make_checks(config, num_games, conversion),
+            keeps_best_episode=config.network.has_entities,
+            seed=seed,
+        )
+
+    def _move_searcher(
+        self, num_games: int, settings: SearchSettings, model: SearchModel | None
+    ) -> MoveSearcher:
+        """Returns the searcher for the learner's own moves."""
+        config = self.config
+        parts: tuple[SearchModel | ModelPair, Search | SearchPair]
         if model is None:
-            searcher = self.searcher(num_games, settings)
+            parts = self.searcher(num_games, settings)
         else:
-            searcher = model, self.search(num_games, settings, trains=True)
+            parts = model, self.search(num_games, settings, trains=True)
         may_skip_model = config.reanalyze.imagines and not config.network.num_latent_steps
-        return SelfPlay(
-            make_env(config.env, num_games),
-            *searcher,
+        return MoveSearcher(
+            *parts,
             settings,
             config.selfplay,
-            head=head_length(self.spec.num_stacked_frames),
-            tail=tail_length(config.learner.num_unroll_steps, config.targets.td_steps),
             root_value=config.search.root_value,
             make_slots=self.slots(num_games, settings, trains=True),
-            seed=seed,
-            opponents=join_league(
-                config, num_games, partial(self._plain_searcher, num_games, settings), seed
-            ),
             revisit_cost=config.search.revisit_cost or 0.0,
             idle_reward=config.search.idle_reward,
-            check_observation=self._conversion_check(stops=not config.selfplay.allow_misreading),
-            keeps_best_episode=config.network.has_entities,
             min_trust=config.reanalyze.min_trust if may_skip_model else None,
-            max_policy_actions=config.replay.max_policy_actions,
-            assumes_no_chance=saved_interface(config.env).get(NO_CHANCE),
-            graph=config.graph,
-            needs_targets=not config.reanalyze.imagines,
         )
 
     def _conversion_check(self, *, stops: bool = False) -> ConversionCheck | None:

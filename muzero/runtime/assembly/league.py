@@ -15,7 +15,7 @@ from muzero.envs.interface import saved_interface
 from muzero.migration.settings import with_version
 from muzero.selfplay.league import League, Player
 from muzero.selfplay.league_folder import Card, LeagueFolder
-from muzero.selfplay.opponents import NoOpponents, Opponents
+from muzero.selfplay.opponents import Opponents
 from muzero.selfplay.searching import MoveSearcher
 
 _BRANCH = 2
@@ -27,8 +27,8 @@ def join_league(
     num_games: int,
     make_searcher: Callable[[], MoveSearcher],
     seed: np.random.SeedSequence,
-) -> NoOpponents:
-    """Returns the opponents for `num_games` self-play games with this seed.
+) -> Opponents | None:
+    """Returns the opponents for `num_games` self-play games with this seed, if there is a league.
 
     Raises:
         ValueError: The run cannot join `league.folder`.
@@ -36,7 +36,7 @@ def join_league(
     league, run = config.league, Path(config.run_dir).resolve()
     folder = league_folder(league, run)
     if folder is None:
-        return NoOpponents()
+        return None
     name = league.player or f"{league.role}_{config.seed}"
     # The seed's branch identifies this process among those that play for one learner.
     worker, _, group = seed.spawn_key[1:] or (0, 0, 0)
