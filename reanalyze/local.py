@@ -61,25 +61,21 @@ class LocalReanalyze:
     ) -> None:
         self._replay, self._learner, self._timer = replay, learner, timer
         self._config, self._schedule = config.replay, Schedule(config.reanalyze)
-        self.worker = ReanalyzeWorker() if config.reanalyze.fresh_fraction > 0.0 else None
-        """None if reanalyze is off."""
+        self.worker = ReanalyzeWorker()
         self._reanalyze = config.reanalyze
         self._samples: SampleRefresher | None = None
         if refresher is not None:
             self.search_with(refresher)
         self._prefetcher: Prefetcher | None = None
-        if self.worker is not None and submit is not None:
+        if submit is not None:
             self._prefetcher = Prefetcher(replay, self.worker, config.reanalyze, submit)
 
     def search_with(self, refresher: Refresher) -> None:
         """Searches the sampled batches with `refresher` from now on."""
-        if self.worker is not None:
-            self._samples = SampleRefresher(refresher, self.worker, self._reanalyze)
+        self._samples = SampleRefresher(refresher, self.worker, self._reanalyze)
 
     def num_due(self, played: int) -> int:
         """Returns the number of positions due for a refresh after `played` environment steps."""
-        if self.worker is None:
-            return 0
         limiter = self._replay.limiter
         if limiter.ended:  # continue at the rate that self-play would have had
             sampled = limiter.samples / self._config.samples_per_insert
@@ -95,18 +91,16 @@ class LocalReanalyze:
     def lease(self, played: int, version: int) -> Lease | None:
         """Leases the positions that are due, for a search with weights of `version`."""
         due = self.num_due(played)
-        if self.worker is None or due == 0:
+        if due == 0:
             return None
         with self._timer.measure("reanalyze"):
             step = self._learner.num_steps_done
             return self.worker.take(self._replay, due, version=version, learner_step=step)
 
     def sample(self, batch_size: int) -> Batch:
-        """Samples a batch, refreshing its targets first if `reanalyze.positions` is `sampled`."""
+        """Samples a batch and refreshes its targets, for `reanalyze.positions=sampled`."""
         if self._prefetcher is not None:
             return self._next_prefetched(self._prefetcher, batch_size)
-        if self._samples is None:
-            return self._replay.sample(batch_size)
         return self._replay.sample(batch_size, self._refresh)
 
     def queue_state(self) -> tuple[Arrays, dict[str, Any]] | None:

@@ -15,6 +15,7 @@ from muzero.config.schema import Config
 from muzero.data.dataset import Dataset
 from muzero.envs.interface import selfplay_budget
 from muzero.metrics import Stopwatch
+from muzero.replay.batch import Batch
 from muzero.runtime import snapshot
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
@@ -31,7 +32,7 @@ from muzero.runtime.periodic_evaluation.gatekeeping import (
 )
 from muzero.runtime.periodic_evaluation.outcomes import make_evaluation
 from muzero.runtime.reanalyze_process import ReanalyzeProcess
-from muzero.runtime.replicas import make_replicas
+from muzero.runtime.replicas import Finished, Replicas, make_replicas
 from muzero.runtime.report import Reporter
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
 from muzero.runtime.update_guard import UpdateGuard
@@ -99,20 +100,24 @@ class LocalRuntime(Runtime):
             self.reanalyze_process = ReanalyzeProcess(config, self._target_weights)
             held.callback(self.reanalyze_process.close)
         self.learner, self.replay = builder.learner(), builder.replay()
-        self.replicas = make_replicas(self.learner, config)
-        held.callback(self.replicas.close)
+        self.replicas: Replicas | None = None
+        """Takes the steps that finish later: those of several learners, or of one on a GPU."""
+        if config.learner.replicas > 1 or self.learner.is_asynchronous:
+            self.replicas = make_replicas(self.learner, config)
+            held.callback(self.replicas.close)
         self._guard = UpdateGuard(self.learner)
         self.collector: LocalCollector | ProcessCollector = (
             ProcessCollector(config) if self._overlaps else LocalCollector(builder)
         )
         held.callback(self.collector.close)
         self.timer = Stopwatch()
-        refresher = self._sample_refresher(builder)
-        submit = None if self.reanalyze_process is None else self.reanalyze_process.submit
-        self.refreshing = LocalReanalyze(
-            config, self.replay, self.learner, self.timer, refresher=refresher, submit=submit
-        )
-        self.reanalyze = self.refreshing.worker
+        self.reanalyze: LocalReanalyze | None = None
+        if config.reanalyze.fresh_fraction > 0.0:
+            refresher = self._sample_refresher(builder)
+            submit = None if self.reanalyze_process is None else self.reanalyze_process.submit
+            self.reanalyze = LocalReanalyze(
+                config, self.replay, self.learner, self.timer, refresher=refresher, submit=submit
+            )
         self.augmenter = builder.augmenter()
         if self.augmenter is None and config.learner.replicas == 1:
             self.learner.read_frames_from(self.replay.storage)
@@ -133,7 +138,7 @@ class LocalRuntime(Runtime):
             replicas=self.replicas,
             replay=self.replay,
             collector=self.collector,
-            reanalyze=self.refreshing,
+            reanalyze=self.reanalyze,
             augmenter=self.augmenter,
             candidates=self.candidates,
             weights=self.weights,
@@ -158,8 +163,8 @@ class LocalRuntime(Runtime):
         builder = Builder.of(self.config)
         if self.reanalyze_process is not None:
             self.reanalyze_process.restart()
-        if (refresher := self._sample_refresher(builder)) is not None:
-            self.refreshing.search_with(refresher)
+        if self.reanalyze is not None and (refresher := self._sample_refresher(builder)):
+            self.reanalyze.search_with(refresher)
         if self._gatekeeper is not None:
             self._gatekeeper = Gatekeeper(builder)
 
@@ -274,7 +279,7 @@ class LocalRuntime(Runtime):
 
     def _tick_without_selfplay(self) -> None:
         """After self-play has ended: takes a learner step, concurrently with any lease due."""
-        refreshes = self.refreshing.num_due(self.totals.env_steps) > 0
+        refreshes = self.reanalyze is not None and self.reanalyze.num_due(self.totals.env_steps) > 0
         lease = self._begin_collection() if refreshes else None
         self._learn()
         if refreshes:
@@ -303,7 +308,9 @@ class LocalRuntime(Runtime):
                 self._publish(self.learner.acting_weights())
             if self._has_new_weights:
                 weights, self._has_new_weights = self.acting_weights(), False
-        lease = self.refreshing.lease(self.totals.env_steps, self.acting_version)
+        lease = None
+        if self.reanalyze is not None:
+            lease = self.reanalyze.lease(self.totals.env_steps, self.acting_version)
         positions = None if lease is None else lease.positions
         with self.timer.measure("selfplay"):
             num_moves = 0 if self.replay.limiter.ended else num_moves
@@ -332,27 +339,38 @@ class LocalRuntime(Runtime):
             for segment in collected.segments:
                 self.replay.add(segment)
             if lease is not None and collected.refreshed is not None and self.reanalyze is not None:
-                self.reanalyze.give_back(self.replay, lease, collected.refreshed)
+                self.reanalyze.worker.give_back(self.replay, lease, collected.refreshed)
             self.replay.expire(self.learner_step)
         self._note_end_of_data()
 
     def _learn(self) -> None:
         """Trains on a batch, or waits for the final steps that replicas are working on."""
         batch = None
-        if self.replicas.wants_batch:
+        if self.replicas is None or self.replicas.wants_batch:
             with self.timer.measure("sampling"):
-                batch = self.refreshing.sample(self._batch_size)
-                if self.augmenter is not None:
-                    batch = self.augmenter(batch)
+                batch = self._sample()
         with self.timer.measure("learner"):
-            update = self.replicas.settle if batch is None else partial(self.replicas.learn, batch)
-            finished = self._guard.run(update)
+            finished = self._guard.run(partial(self._update, batch))
         with self.timer.measure("sampling"):
             for done, report, _ in finished:
                 if not report.skipped:
                     self.replay.update_priorities(done.slot, done.generation, report.priorities)
                 self.reporter.note_step(done, report)
             self.replay.expire(self.learner_step)
+
+    def _sample(self) -> Batch:
+        if self.reanalyze is not None and self.config.reanalyze.searches_samples:
+            batch = self.reanalyze.sample(self._batch_size)
+        else:
+            batch = self.replay.sample(self._batch_size)
+        return batch if self.augmenter is None else self.augmenter(batch)
+
+    def _update(self, batch: Batch | None) -> list[Finished]:
+        """Returns the steps that have finished, which with replicas may be earlier ones."""
+        if self.replicas is not None:
+            return self.replicas.settle() if batch is None else self.replicas.learn(batch)
+        assert batch is not None
+        return [Finished(batch, self.learner.step(batch), None)]
 
     def _run_periodic_tasks(self, before: int) -> None:
         config, is_last = self.config, not self._is_learning

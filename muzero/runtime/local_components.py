@@ -21,10 +21,12 @@ class LocalComponents:
 
     config: Config
     learner: Learner
-    replicas: Replicas
+    replicas: Replicas | None
+    """None if the learner takes each step by itself."""
     replay: ReplayBuffer
     collector: LocalCollector | ProcessCollector
-    reanalyze: LocalReanalyze
+    reanalyze: LocalReanalyze | None
+    """None without reanalyze."""
     augmenter: SymmetryAugmenter | None
     candidates: Candidates | None
     """None without gatekeeping."""

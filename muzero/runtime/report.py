@@ -67,12 +67,13 @@ class Reporter:
         metrics, step = run.metrics, run.learner.num_steps_done
         metrics.lasts(run.collector.report())
         metrics.lasts(run.replay.statistics())
-        metrics.lasts(run.replicas.report())
+        if run.replicas is not None:
+            metrics.lasts(run.replicas.report())
         metrics.last("replay/samples_per_insert_target", run.config.replay.samples_per_insert)
         if run.config.replay.max_env_steps is not None:
             metrics.last("replay/is_complete", float(run.replay.limiter.ended))
         metrics.last("selfplay/weights_age", step - (run.weights.version or 0))
-        if run.reanalyze.worker is not None:
+        if run.reanalyze is not None:
             metrics.lasts(run.reanalyze.worker.report())
         if run.candidates is not None:
             metrics.lasts(run.candidates.report())
@@ -100,11 +101,11 @@ class Reporter:
 
     def _totals(self, totals: Totals) -> dict[str, int]:
         """Returns the counters that are logged as rates, by metric name."""
-        reanalyze = self._run.reanalyze.worker
+        reanalyze = self._run.reanalyze
         counted = {
             "selfplay/env_steps_per_second": totals.env_steps,
             "selfplay/simulations_per_second": totals.simulations,
         }
         if reanalyze is not None:
-            counted["reanalyze/positions_per_second"] = reanalyze.totals.searched
+            counted["reanalyze/positions_per_second"] = reanalyze.worker.totals.searched
         return counted

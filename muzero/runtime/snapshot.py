@@ -63,7 +63,9 @@ def take_after_error(
 
 
 def _queue_parts(run: LocalComponents) -> dict[str, Part]:
-    queue = run.reanalyze.queue_state() if run.config.replay.save_with_checkpoint else None
+    if run.reanalyze is None or not run.config.replay.save_with_checkpoint:
+        return {}
+    queue = run.reanalyze.queue_state()
     return {} if queue is None else {"reanalyze_queue": queue[0], "reanalyze_queue_state": queue[1]}
 
 
@@ -86,7 +88,7 @@ def _main_parts(run: LocalComponents, selfplay: Arrays, selfplay_state: Part) ->
             "weights_version": version,
             **run.evaluations.state(),
             "metrics": run.metrics.state(),
-            "reanalyze": None if run.reanalyze.worker is None else run.reanalyze.worker.state(),
+            "reanalyze": None if run.reanalyze is None else run.reanalyze.worker.state(),
             "augmenter": None if run.augmenter is None else run.augmenter.state(),
             "gatekeeper": None if gate is None else {n: gate[n] for n in ("accepted", "rejected")},
             "judges": gate is not None and gate["is_due"],
@@ -120,11 +122,11 @@ def restore(run: LocalComponents, checkpoint: Checkpoint) -> Totals:
     if restored.lost_episodes is not None:
         logger.warning(BEGUN_ANEW, "self-play", restored.lost_episodes)
     run.metrics.restore(state["metrics"], checkpoint.step)
-    if run.reanalyze.worker is not None and state["reanalyze"] is not None:
+    if run.reanalyze is not None and state["reanalyze"] is not None:
         run.reanalyze.worker.restore(state["reanalyze"])
-    if "reanalyze_queue" in checkpoint.parts and _keeps_queue(run, checkpoint):
-        meta = checkpoint.json("reanalyze_queue_state")
-        run.reanalyze.restore_queue(checkpoint.arrays("reanalyze_queue"), meta)
+        if "reanalyze_queue" in checkpoint.parts and _keeps_queue(run, checkpoint):
+            meta = checkpoint.json("reanalyze_queue_state")
+            run.reanalyze.restore_queue(checkpoint.arrays("reanalyze_queue"), meta)
     if run.augmenter is not None and state["augmenter"] is not None:
         run.augmenter.restore(state["augmenter"])
     if run.candidates is not None:

@@ -52,7 +52,7 @@ def test_recipe_updates_its_weights_and_is_evaluated(experiment: str, tmp_path: 
     assert config.learner.consistency_loss_weight == recipe.learner.consistency_loss_weight
     assert config.targets == recipe.targets and config.network == recipe.network
     if runtime.reanalyze is not None:
-        assert runtime.reanalyze.totals.searched > 0
+        assert runtime.reanalyze.worker.totals.searched > 0
 
 
 @pytest.mark.parametrize("experiment", RECIPES)

@@ -158,7 +158,7 @@ def test_resume_with_changed_settings_drops_the_queue(tmp_path: Path, in_process
     stopped.stop_after(16)
     stopped.train()
     resumed = run(tmp_path / "run", *AHEAD, change)
-    assert resumed.refreshing.queue_state() is None
+    assert resumed.reanalyze.queue_state() is None
     resumed.train()
     assert resumed.learner_step == 40
 

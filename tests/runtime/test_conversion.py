@@ -90,7 +90,7 @@ def test_round_trip_restores_a_local_run(stopped, count, caplog):
     torch.testing.assert_close(back.acting_weights(), stopped.acting_weights(), rtol=0, atol=0)
     assert back.totals == stopped.totals
     assert back.replay.limiter.error == stopped.replay.limiter.error
-    assert back.reanalyze.totals == stopped.reanalyze.totals
+    assert back.reanalyze.worker.totals == stopped.reanalyze.worker.totals
     assert back.candidates.state() == stopped.candidates.state()
     assert back.evaluations.state() == stopped.evaluations.state()
     assert back.evaluations.parts()["ratings"] == saved.json("ratings")
