@@ -73,7 +73,7 @@ class ReanalyzeProcess:
             except ChildDied as error:
                 if attempt == MAX_ATTEMPTS or self._is_closed:
                     raise
-                logger.warning("Restarting the reanalyze process: %s", str(error).partition(";")[0])
+                logger.warning("Restarting the reanalyze process: %s", error.reason)
                 self.child, self._loaded, attempt = self._start(), None, attempt + 1
             else:
                 self._loaded = version
