@@ -43,7 +43,8 @@ def check_size(name: str, size: int, num_actions: int = 1, num_players: int = 1)
             f"{' for two players' * (num_players == 2)}; use a smaller board or fewer planes, "
             "or shrink an image with gymnasium.wrappers.ResizeObservation"
         )
-    if size * num_actions > MOST_VALUES_TIMES_ACTIONS:
+    # `EnvSpec` has better advice for too many actions.
+    if num_actions <= MOST_ACTIONS and size * num_actions > MOST_VALUES_TIMES_ACTIONS:
         raise ValueError(
             f"{name}: a frame has {size:,} values and there are {num_actions:,} actions, but the "
             f"limit for their product is {MOST_VALUES_TIMES_ACTIONS:,}; use a smaller board, or "

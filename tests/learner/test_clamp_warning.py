@@ -40,7 +40,7 @@ def check_all(values, rewards, *, bounds=None, stops=True):
 
 @pytest.mark.parametrize(("value", "reward", "name"), [(0.02, 0.0, "value"), (0.0, 1e-3, "reward")])
 def test_lasting_clamping_is_an_error_unless_allowed(value, reward, name):
-    with pytest.raises(ValueError, match=rf"{name} targets.*network\.{name}_support_max=8 "):
+    with pytest.raises(ValueError, match=rf"{name} targets.*network\.{name}_support_max=8[ ;]"):
         check_all([value], [reward])
     check_all([value], [reward], stops=False)
 

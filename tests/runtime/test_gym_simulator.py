@@ -1,7 +1,5 @@
 """`search.dynamics=rules` in Gymnasium environments, from training to the agent's API."""
 
-import logging
-
 import numpy as np
 import pytest
 
@@ -34,10 +32,9 @@ def test_search_cannot_call_a_coin():
     assert 5 < report["mean"] < 15
 
 
-def test_draws_made_in_advance_are_reported(caplog):
-    with caplog.at_level(logging.WARNING):
+def test_draws_made_in_advance_are_rejected():
+    with pytest.raises(ValueError, match="would show it hidden information"):
         complete(compose(settings("Coin", "env.kwargs.source=deck", "replay.min_size=50")))
-    assert "The search therefore sees state that is hidden" in caplog.text
 
 
 def test_search_does_not_step_past_a_truncation():

@@ -218,8 +218,9 @@ def test_interrupted_run_has_no_result(tmp_path):
     ],
 )
 def test_recorded_command_selects_its_job(suite, words):
-    for job in jobs_of(suite, f"python bench_suite.py {words}"):
-        assert jobs_of(suite, suite.runner.provenance.command(job))[-1] == job
+    for job in jobs_of(suite, words):
+        recorded = suite.runner.provenance.command(job)
+        assert jobs_of(suite, recorded.removeprefix("python scripts/bench_suite.py"))[-1] == job
 
 
 def test_constant_baseline_is_the_best_single_action(suite, tmp_path):
