@@ -80,8 +80,8 @@ def read_stored_games(
     scale = np.float32(_reward_scale(config) / _reward_scale(source))
     segments: list[_Stored] = []
     for arrays in _saved_buffers(path):
-        if drops_ownership:
-            arrays["info"] = arrays["info"][:, :0]
+        if drops_ownership or "info" not in arrays:  # a buffer stores no empty column
+            arrays["info"] = np.zeros((len(arrays["frame"]), 0), np.float32)
         _check_columns(path, arrays, spec)
         segments += [_Stored(arrays, *row) for row in arrays["segments"].tolist()]
     for number, chain in enumerate(_chains(segments), 1):
