@@ -50,6 +50,8 @@ FALLBACKS = "fallbacks"
 """What the run does without, each with its cause and its remedy, for the summary."""
 NO_CHANCE = "assumes_no_chance"
 """Present while a run relies on that guess: the roles whose graph search it chose because of it."""
+MAY_SEE_SECRETS = "may_see_secrets"
+"""Lets a saved run search with the rules despite hidden information. No new run sets it."""
 INHERITED = "inherited"
 """Until a new run's config is complete: the entries that it takes from `init_from`."""
 

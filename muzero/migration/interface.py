@@ -31,8 +31,12 @@ _LAYOUT_FIELDS: dict[str, dict[str, Any]] = {
 """The fields that a layout of version 0 may lack, with the values that it behaved as."""
 
 
-def migrate_interface(env: Mapping[str, Any], version: int) -> Any:
-    """Returns `env.interface` as this release would have saved it, given the section `env`."""
+def migrate_interface(env: Mapping[str, Any], version: int, *, has_rules: bool = False) -> Any:
+    """Returns `env.interface` as this release would have saved it, given the section `env`.
+
+    Args:
+        has_rules: Whether the run searches with the rules.
+    """
     text = env["interface"]
     if version > 0 or not isinstance(text, str):
         return text
@@ -40,6 +44,8 @@ def migrate_interface(env: Mapping[str, Any], version: int) -> Any:
         entries = _from_version_0(json.loads(text), has_seats=env["seats"])
     except (ValueError, TypeError, AttributeError):
         return text  # whatever reads a damaged description reports it, with the remedy
+    if has_rules and env["kind"] == "gym":  # nothing tested its copies for hidden information
+        entries["may_see_secrets"] = True
     # Key names are user text, and OmegaConf would resolve `${...}` in them.
     return json.dumps(entries).replace("$", "\\u0024")
 

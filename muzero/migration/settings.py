@@ -63,7 +63,8 @@ def migrate(saved: Mapping[str, Any], source: Path) -> Settings:
     settings = {name: value for name, value in saved.items() if name != VERSION_KEY}
     settings = _with_stored_defaults(settings)
     _drop_removed(settings, source)
-    settings["env"]["interface"] = migrate_interface(settings["env"], version)
+    has_rules = settings["search"]["dynamics"] == "rules"
+    settings["env"]["interface"] = migrate_interface(settings["env"], version, has_rules=has_rules)
     return settings
 
 

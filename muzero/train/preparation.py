@@ -83,7 +83,7 @@ def prepare(config: Config) -> "Runtime":
     if config.evaluation.games > 0 and (limit := step_limit(builder)) is not None:
         logger.info(
             "%s has no known time limit: evaluation episodes are truncated after %s moves "
-            "(evaluation.max_episode_steps)",
+            "at the latest (evaluation.max_episode_steps)",
             spec.name,
             f"{limit:,}",
         )

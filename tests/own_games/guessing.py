@@ -9,6 +9,7 @@ import random
 import gymnasium
 import numpy as np
 from gymnasium import spaces
+from numpy.random import default_rng
 from pettingzoo import AECEnv
 
 NUM_MOVES = 8
@@ -90,6 +91,7 @@ class Guessing(gymnasium.Env):
         super().reset(seed=seed)
         makers = {
             "default_rng": np.random.default_rng,
+            "imported": default_rng,
             "Random": random.Random,
             "RandomState": np.random.RandomState,
             "PCG64": lambda seed: np.random.Generator(np.random.PCG64(seed)),

@@ -6,7 +6,9 @@ import numpy as np
 import pytest
 
 from muzero.config.environments import GymConfig, OpenSpielConfig
+from muzero.config.store import load_config, save_config
 from muzero.envs.game import information
+from muzero.envs.gym.check_copies import check_copies
 from muzero.envs.gym.information import measure_information
 from muzero.envs.interface import TASK, saved_interface
 from muzero.envs.open_spiel.loading import load_any_game
@@ -105,7 +107,9 @@ def test_a_card_is_hidden_only_between_its_draw_and_its_sight(cards, expected):
     assert summary(measure_information(config_of(cards=cards))) == expected
 
 
-@pytest.mark.parametrize("source", ["Random", "RandomState", "random", "np.random", "module"])
+@pytest.mark.parametrize(
+    "source", ["imported", "Random", "RandomState", "random", "np.random", "module"]
+)
 def test_every_usual_generator_is_tested_and_restored(source):
     guessing.MODULE_RNG.bit_generator.state = np.random.PCG64(0).state
     factories = np.random.default_rng, np.random.RandomState, random.seed, random.Random.seed
@@ -203,3 +207,21 @@ def test_private_cards_get_seats_or_are_rejected():
 def test_a_search_with_the_rules_is_rejected_for_a_hidden_deck(library, settings):
     with pytest.raises(ValueError, match="would show it hidden information"):
         resolved(library, "search.dynamics=rules", *settings, cards="deck", dice=True)
+
+
+@pytest.mark.medium
+def test_only_a_run_that_was_saved_with_the_rules_may_search_a_hidden_deck(tmp_path, caplog):
+    config = resolved("alone", "algorithm=latent", "reanalyze=off", cards="deck", market=False)
+    path = save_config(config, tmp_path)
+    with pytest.raises(ValueError, match="would show it hidden information"):
+        check_copies(load_config(tmp_path, ["search.dynamics=rules"]).env, quick=True)
+
+    text = path.read_text().replace("config_version: 1\n", "")
+    path.write_text(text.replace("dynamics: learned", "dynamics: rules"))
+    check_copies(load_config(tmp_path).env, quick=True)
+    assert "so its scores are too high" in caplog.text
+
+
+def test_a_saved_game_with_a_misplaced_declaration_can_still_be_tested(monkeypatch):
+    monkeypatch.setattr(guessing.Guessing, "action_layout", [None] * 3, raising=False)
+    assert summary(measure_information(config_of(market=False))) == OPEN

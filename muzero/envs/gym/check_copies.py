@@ -21,7 +21,7 @@ from muzero.envs.gym.copies import (
 from muzero.envs.gym.information import measure_information
 from muzero.envs.gym.internals import all_layers
 from muzero.envs.gym.rules import GymRules, GymState, Outcome
-from muzero.envs.interface import TASK, saved_interface
+from muzero.envs.interface import MAY_SEE_SECRETS, saved_interface
 
 logger = logging.getLogger(__name__)
 
@@ -51,14 +51,14 @@ def check_copies(config: GymConfig, *, quick: bool = False) -> bool:
     order, which reveals state that leaks from one copy into the next, such as a step counter.
 
     Args:
-        quick: Compares only `NUM_STEPS` steps and logs no warning, for every process of a run.
+        quick: Compares only `NUM_STEPS` steps, for every process of a run.
 
     Returns:
         Whether copies with different seeds had different outcomes.
 
     Raises:
-        ValueError: The environment cannot be copied, a copy differs from it, or, unless `quick`,
-            a copy knows what is hidden from the player.
+        ValueError: The environment cannot be copied, a copy differs from it, or a copy knows
+            what is hidden from the player.
     """
     config = replace(config, reward_scale=1.0, max_restarts=0)
     rules = GymRules(config, make_spec(config), 1)
@@ -69,11 +69,8 @@ def check_copies(config: GymConfig, *, quick: bool = False) -> bool:
             check.repeat(ENOUGH_STEPS if quick else MAX_STEPS)
         else:
             check.repeat(0 if quick else NUM_STEPS)
-    if quick:
-        return check.is_random
-
-    require_no_secrets(config)
-    if check.leaked:
+    _require_no_secrets(config)
+    if check.leaked and not quick:
         logger.warning(
             "%s: set_state() does not restore %s. This changed no step of random play, but if "
             "steps depend on it, add it to get_state() and set_state()",
@@ -83,10 +80,16 @@ def check_copies(config: GymConfig, *, quick: bool = False) -> bool:
     return check.is_random
 
 
-def require_no_secrets(config: GymConfig) -> None:
-    """Raises ValueError if a search with the rules would see hidden information."""
-    if saved_interface(config).get(TASK, {}).get("has_hidden_information") is not False:
-        found = measure_information(config)
+def _require_no_secrets(config: GymConfig) -> None:
+    found = measure_information(config)
+    if found.hidden is not None and saved_interface(config).get(MAY_SEE_SECRETS):
+        logger.warning(
+            "%s: this run searches copies that show it hidden information (%s), so its scores are "
+            "too high. Train it again with search.dynamics=learned",
+            config.name,
+            found.hidden,
+        )
+    else:
         found.require_open("search.dynamics=rules", config.name, "set search.dynamics=learned")
 
 

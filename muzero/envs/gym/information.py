@@ -16,13 +16,13 @@ import numpy as np
 from muzero.config.environments import GymConfig
 from muzero.envs.game import Information
 from muzero.envs.global_generators import global_generators_restored
-from muzero.envs.gym.declaration import declared_by
+from muzero.envs.gym.declaration import declaring_layers
 from muzero.envs.gym.pettingzoo import AECAdapter
 from muzero.envs.gym.players import once_per_game
 from muzero.envs.gym.scripted_draws import Change, Drawn
 from muzero.envs.gym.simulator import FirstOfBatch
 from muzero.envs.gym.twins import MAX_GAMES, Played, Script, TwinPlayer, View
-from muzero.envs.task.description import DECLARED, declared_properties
+from muzero.envs.task.description import DECLARED, declared_properties, merged_declarations
 
 START_TRIALS, START_STEPS = 160, 3_000
 DRAW_TRIALS, DRAW_STEPS = 64, 1_500
@@ -52,18 +52,19 @@ def measure_information(config: GymConfig) -> Information:
         ValueError: The environment cannot be created, or its declaration is invalid.
     """
     with global_generators_restored(), closing(TwinPlayer(config)) as player:
-        declared = declared_properties(config.name, declared_by(config.name, player.env))
+        owners = declaring_layers(player.env)
+        declared = declared_properties(config.name, merged_declarations(config.name, owners))
         inner = player.env.unwrapped
         if isinstance(inner, FirstOfBatch):  # nothing copies or shows it, and it may be large
             return Information(has_chance=declared.get("has_chance", False))
-        game = inner.game.unwrapped if isinstance(inner, AECAdapter) else inner
         test = _Test(player, config.num_players)
         name = "information", config.num_players, config.action_repeat or 1
-        found = once_per_game(config, game, test.run, *name)
+        found = once_per_game(config, owners[-1], test.run, *name)
 
     # Seats suit any PettingZoo game, so they are the safe choice without evidence.
     if found.hidden == _UNVERIFIED and isinstance(inner, AECAdapter):
-        found = replace(found, private=_UNVERIFIED)
+        remedy = 'if it does not, declare metadata["muzero"] = {"has_hidden_information": False}'
+        found = replace(found, private=f"{_UNVERIFIED}; {remedy}")
     if (is_hidden := declared.get("has_hidden_information")) is False:
         found = replace(found, hidden=None, private=None)
     elif is_hidden and not found.hidden:

@@ -6,18 +6,20 @@ other. The result is still a valid game, which an edit of the environment's attr
 """
 
 import random
+import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cached_property, lru_cache
 from operator import attrgetter
+from types import ModuleType
 from typing import Any, NamedTuple
 
 import numpy as np
 from gymnasium.utils import seeding
 
 from muzero.envs.gym.generators import find_generators
-from muzero.envs.gym.internals import generator_paths
+from muzero.envs.gym.internals import all_layers, generator_paths
 from muzero.envs.gym.wrappers import AnyEnv
 
 NUM_WORDS = 624
@@ -70,7 +72,7 @@ class ScriptedDraws:
 
         for generator in self._lasting:
             adopt(generator)
-        with _PATCH_LOCK, _intercepted_seeding(adopt):
+        with _PATCH_LOCK, _intercepted_seeding(adopt, self._modules):
             yield
         for generator in self._attributes():  # created in a way that is not intercepted
             self._index(generator)
@@ -105,6 +107,12 @@ class ScriptedDraws:
     def _lasting(self) -> list[Any]:
         """The generators that exist before the first script. The search for them is slow."""
         return [_PYTHON_GLOBAL, _NUMPY_GLOBAL, *filter(_can_script, find_generators(self._env))]
+
+    @cached_property
+    def _modules(self) -> list[ModuleType]:
+        """Those that define the environment, and may have imported a seeding function by name."""
+        names = {type(layer).__module__ for _, layer in all_layers(self._env)}
+        return [sys.modules[name] for name in names if name in sys.modules]
 
     def _attributes(self) -> list[Any]:
         found = (attrgetter(path)(self._env) for path in generator_paths(self._env))
@@ -170,7 +178,7 @@ def _read(generator: Any) -> tuple[int, int]:
 
 
 @contextmanager
-def _intercepted_seeding(adopt: Callable[[Any], None]) -> Iterator[None]:
+def _intercepted_seeding(adopt: Callable[[Any], None], modules: list[ModuleType]) -> Iterator[None]:
     """Passes each generator that this thread creates or seeds in a usual way to `adopt`."""
     threads = {threading.get_ident()}
 
@@ -190,7 +198,7 @@ def _intercepted_seeding(adopt: Callable[[Any], None]) -> Iterator[None]:
     members = {
         name: intercepted(getattr(_RANDOM_STATE, name), receiver) for name in ("__init__", "seed")
     }
-    replacements = [
+    replacements: list[tuple[Any, str, Any]] = [
         (np.random, "RandomState", _LikeRandomState("RandomState", (_RANDOM_STATE,), members)),
         (np.random, "default_rng", intercepted(np.random.default_rng, lambda result, _: result)),
         (np.random, "seed", intercepted(np.random.seed, lambda *_: _NUMPY_GLOBAL)),
@@ -198,6 +206,11 @@ def _intercepted_seeding(adopt: Callable[[Any], None]) -> Iterator[None]:
         (random.Random, "seed", intercepted(random.Random.seed, receiver)),
         (seeding, "np_random", intercepted(seeding.np_random, lambda result, _: result[0])),
     ]
+    by_original = {id(getattr(owner, name)): new for owner, name, new in replacements}
+    for module in modules:
+        imported = (pair for pair in vars(module).items() if id(pair[1]) in by_original)
+        replacements += [(module, name, by_original[id(value)]) for name, value in imported]
+
     with ExitStack() as undo:
         undo.callback(threads.clear)  # the environment may keep a reference to a replacement
         for owner, name, replacement in replacements:

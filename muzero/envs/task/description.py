@@ -99,6 +99,8 @@ class TaskDescription(Properties):
         for name, value in self.properties().items():
             if self.num_players == 1 and name in ("game_length", "branching_factor"):
                 continue
+            if self.num_players == 1 and name == "has_hidden_information" and not value:
+                continue  # it may be untested
             text = f"{value:.3g}" if isinstance(value, float) else str(value)
             source = f" ({self.evidence[name]})" if name in self.evidence else ""
             lines.append(f"{name}: {text}{source}")
@@ -109,10 +111,9 @@ def merged_declarations(name: str, owners: list[Any]) -> dict[str, Any]:
     """Merges the declarations of an environment and its wrappers. The outermost wins.
 
     Raises:
-        ValueError: A declaration is not a dict, or an entry is outside of it.
+        ValueError: A declaration is not a dict.
     """
     declared: dict[str, Any] = {}
-    misplaced: dict[str, str] = {}
     for owner in reversed(owners):
         metadata = getattr(owner, "metadata", None) or {}
         own = metadata.get(METADATA_KEY, {})
@@ -122,18 +123,6 @@ def merged_declarations(name: str, owners: list[Any]) -> dict[str, Any]:
                 f'{name}: metadata["{METADATA_KEY}"] is {own!r}; make it a dict with any of {known}'
             )
         declared |= own
-        if metadata.get("table") is not None:
-            misplaced["table"] = 'metadata["table"]'
-        if getattr(owner, "action_layout", None) is not None:
-            misplaced["action_layout"] = "the attribute action_layout"
-
-    # Ignoring such an entry would train on a guess instead of what the author stated.
-    for key, place in misplaced.items():
-        if key not in declared:
-            raise ValueError(
-                f'{name}: {place} is not read; move it to metadata["{METADATA_KEY}"]["{key}"], or '
-                "rename it if it means something else"
-            )
     return declared
 
 

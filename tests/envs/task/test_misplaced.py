@@ -4,7 +4,7 @@ from types import SimpleNamespace as Env
 
 import pytest
 
-from muzero.envs.task.description import merged_declarations
+from muzero.envs.task.declaration import checked_declarations
 
 LAYOUT = [(0, 0, 0)]
 
@@ -18,10 +18,10 @@ LAYOUT = [(0, 0, 0)]
 )
 def test_misplaced_entry_is_rejected_with_its_place(env, key):
     with pytest.raises(ValueError, match=rf'Game: .* move it to metadata\["muzero"\]\["{key}"\]'):
-        merged_declarations("Game", [Env(), env])
+        checked_declarations("Game", [Env(), env])
 
 
 def test_wrapper_may_declare_what_the_game_has_as_an_attribute():
     wrapper = Env(metadata={"muzero": {"action_layout": LAYOUT}})
     owners = [wrapper, Env(action_layout=LAYOUT)]
-    assert merged_declarations("Game", owners) == {"action_layout": LAYOUT}
+    assert checked_declarations("Game", owners) == {"action_layout": LAYOUT}
