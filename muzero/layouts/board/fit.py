@@ -64,7 +64,10 @@ def fit_network(command: Command) -> Command:
         reason += ", and the weights of init_from have these widths"
     else:
         widths = block("board_network")
-        if (core_minutes(command.before_presets) or SHORT_RUN) < SHORT_RUN:
+        # The preset decides how many cores train. Hydra merges it together with the network.
+        if (
+            core_minutes(command.choose({"network": "board"}, reason).config) or SHORT_RUN
+        ) < SHORT_RUN:
             widths["network.num_blocks"] = 2
             reason += f", and the budget is worth less than {SHORT_RUN:.0f} core minutes"
     if config.network.size is not None:

@@ -161,6 +161,12 @@ class Board(Layout):
 
         return fit_training(command, spec, task)
 
+    def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
+        """Prefers a latent model if the command stacks more frames than the network reads."""
+        if (count := config.env.num_stacked_frames) > 2 and not self.counts_passes:
+            return f"the board network reads at most 2 frames, and env.num_stacked_frames={count}"
+        return None
+
     def inherited(self, source: Config, config: Config) -> Board:
         """Keeps the planes, the view and the counters that the source was trained with."""
         theirs = saved_layout(source.env)

@@ -123,6 +123,8 @@ class Counts(Layout):
 
     def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
         """Prefers a plain MLP with the rules, and a latent model if moves are too varied."""
+        if (count := config.env.num_stacked_frames) > 1:
+            return f"the network of counts reads one frame, and env.num_stacked_frames={count}"
         is_varied = task.unique_changes > MOST_UNIQUE_CHANGES and not task.has_chance
         is_asked_for = config.init_from or config.network.transition == "changes"
         if config.search.dynamics == "learned" and is_varied and not is_asked_for:

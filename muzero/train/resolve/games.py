@@ -179,6 +179,9 @@ def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Comma
         if isinstance(command.config.env, GymConfig):
             one_move["env.stochastic"] = False  # it would ask for chance codes
         command = command.choose(one_move, "the model predicts afterstates")
+    elif not has_rules and _omits_state(command):
+        reason = "observations omit state, so a deeper search would play illegal moves"
+        command = command.choose({"search.max_depth": 1}, reason)
     if coupled := command.coupled("evaluation_simulations"):
         reason = "the command's simulations also apply to evaluation"
         return coupled.choose({"evaluation.num_simulations": None}, reason)

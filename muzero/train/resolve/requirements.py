@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from muzero.config.algorithms import ALGORITHMS, FEATURES
 from muzero.config.checks import action_values, layouts
-from muzero.config.legacy import transition_of
+from muzero.config.legacy import FRAMES_SETTINGS, transition_of
 from muzero.config.schema import NETWORKS
 from muzero.layouts.base import Layout
 from muzero.train.resolve.command import Command, as_text, given_settings, value_of
@@ -53,6 +53,7 @@ ACTION_VALUES = Requirements(
 _CHANGES = {
     **_defaults("network.num_chance_codes", "network.projection_size", "network.memory"),
     **_defaults("network.latent_size", "network.residual_dynamics"),
+    **_defaults("network.num_dynamics_blocks", "network.spatial_policy", *FRAMES_SETTINGS),
     "network.transition": ("changes",),
 }
 _ONE_PLAYER = {
