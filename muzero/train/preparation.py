@@ -75,7 +75,7 @@ def prepare(config: Config) -> "Runtime":
     network = builder.network()
     if warning := _unused_frame_differences(config, network):
         logger.warning(warning)
-    files = {"run": str(run_dir), "settings": "config.yaml; train.log has their reasons"}
+    files = {"run": f"{run_dir} (settings in config.yaml, their reasons in train.log)"}
     logger.info("%s", aligned(summary(builder, network) | files))
     check_device(builder)
     for note in spec.notes:
