@@ -54,11 +54,11 @@ def sound(builder: Builder) -> StateDict:
     return builder.network().state_dict()
 
 
-def misled(builder: Builder) -> StateDict:
+def misled(builder: Builder, scale: float = 8.0) -> StateDict:
     """Returns weights with confident random outputs, which mislead the search."""
     generator, weights = torch.Generator().manual_seed(1), sound(builder)
     for name in ("prediction_output.weight", "prediction_output.bias"):
-        weights[name] = 8.0 * torch.randn(weights[name].shape, generator=generator)
+        weights[name] = scale * torch.randn(weights[name].shape, generator=generator)
     return weights
 
 
@@ -135,13 +135,14 @@ def test_a_worse_candidate_is_rejected_and_selfplay_stays_with_the_old_weights(t
     run_dir = tmp_path / "run"
     runtime = make(run_dir, *GATE, *STILL, "learner.num_steps=12")
     builder = Builder.of(runtime.config)
-    runtime.learner.network.load_state_dict(misled(builder))
+    worse = misled(builder, 32.0)  # its search seldom visits a win, which it would then play
+    runtime.learner.network.load_state_dict(worse)
     runtime.train()
     checkpoint = open_checkpoint(run_dir)
     assert checkpoint.json("state")["gatekeeper"] == {"accepted": 0, "rejected": 2}
     assert checkpoint.json("state")["weights_version"] == runtime.acting_version == 0
     assert_same_weights(checkpoint.tensors("weights"), sound(builder))
-    assert_same_weights(checkpoint.tensors("acting"), misled(builder))
+    assert_same_weights(checkpoint.tensors("acting"), worse)
     assert set(checkpoint.arrays("replay")["behaviour_version"].tolist()) <= {-1, 0}
     assert metric(run_dir, "gatekeeping/rejected")[-1] == 2
     assert len(scores := metric(run_dir, "gatekeeping/score")) == 2 and max(scores) < 0.3
