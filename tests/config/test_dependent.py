@@ -110,4 +110,4 @@ def test_inherited_scales_are_reported_with_settings_that_remove_them(command):
     ],
 )
 def test_scales_that_suit_the_task_are_not_reported(command):
-    assert inherited_scales(compose(command.split()), command.split()) is None
+    assert inherited_scales(compose(command.split()), given_settings(command.split())) is None

@@ -146,6 +146,7 @@ def _end_of_data(config: Config, facts: Facts) -> Iterator[Problem]:
             f"is {replay.final_importance_exponent:g}, but annealing cannot start from "
             "replay.importance_exponent=0",
             "raise that, such as to 0.4",
+            ("replay.importance_exponent",),
         )
     if replay.max_env_steps is None:
         return

@@ -49,7 +49,6 @@ def test_copies_do_not_reveal_or_change_future_draws(name, source, monkeypatch):
         config("PickledWalk"),
         config("Outer"),
         config("Nim", num_players=2),
-        config("Coin", kwargs={"source": "deck"}),
         GymConfig(id="examples.sliding_puzzle:SlidingPuzzle-v0", name="puzzle"),
         GymConfig(id="CartPole-v1", name="c"),
         GymConfig(id="Pendulum-v1", name="p"),
@@ -58,6 +57,11 @@ def test_copies_do_not_reveal_or_change_future_draws(name, source, monkeypatch):
 )
 def test_deterministic_copies_pass_the_check(settings):
     assert check_copies(settings, quick=True) is False
+
+
+def test_deterministic_copies_that_know_a_deck_are_rejected():
+    with pytest.raises(ValueError, match="would show it hidden information"):
+        check_copies(config("Coin", kwargs={"source": "deck"}), quick=True)
 
 
 @pytest.mark.parametrize(
