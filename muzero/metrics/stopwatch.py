@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 
 def working_seconds() -> float:
-    """Returns a monotonic time that stands still while this process waits for a compilation."""
+    """Returns a monotonic time that pauses while this process waits for a compilation."""
     from mcts.compile_time import compile_seconds  # reading metrics needs no Numba
 
     return time.monotonic() - compile_seconds()

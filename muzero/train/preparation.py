@@ -156,7 +156,7 @@ def _check_opponents(config: Config) -> None:
 
 
 def _changes_opponents(checkpoint: "Checkpoint", config: Config) -> bool:
-    """Whether a resume sets them anew. Earlier releases saved unfit ones, and ignored those."""
+    """Whether a resume changes them. Earlier releases saved unfit ones, and ignored those."""
     changed = {each.name for each in differences(checkpoint.json("config"), config)}
     return not changed.isdisjoint({"evaluation.opponents", "evaluation.exhaustive"})
 

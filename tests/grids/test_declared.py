@@ -1,4 +1,4 @@
-"""A grid tells apart all the values that its space declares, although random play shows few."""
+"""A grid distinguishes the values that its space declares, although random play shows few."""
 
 import gymnasium
 import numpy as np

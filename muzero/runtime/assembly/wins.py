@@ -1,4 +1,4 @@
-"""Tells a run's searches what a won game is worth, and whether their model can prove one."""
+"""Derives the return of a won game for a run's searches, and whether they can prove one."""
 
 import math
 from dataclasses import replace
