@@ -16,6 +16,7 @@ from muzero.host.garbage import spare_collections
 from muzero.host.interrupt import (
     INTERRUPTED,
     exit_on_interrupt,
+    raise_if_interrupted,
     recording_interrupts,
 )
 from muzero.host.user_code import passed_through_user_code
@@ -79,7 +80,9 @@ class CommandFailed(SystemExit):
 
 
 def fail(message: str, status: int = USER_ERROR) -> NoReturn:
-    """Prints an error message and exits."""
+    """Prints an error message and exits, unless an earlier Ctrl-C may have caused the error."""
+    if status != INTERRUPTED:
+        raise_if_interrupted()
     sys.stdout.flush()
     print(message, file=sys.stderr)
     raise CommandFailed(message, status)

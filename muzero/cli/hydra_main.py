@@ -13,6 +13,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import hydra
+from hydra._internal.config_loader_impl import ConfigLoaderImpl
 from hydra._internal.hydra import Hydra
 from hydra.core.hydra_config import HydraConfig
 from hydra.types import RunMode
@@ -126,10 +127,11 @@ def hydra_main(
     def preview(composed: DictConfig) -> None:
         overrides = list(HydraConfig.get().overrides.task)
         try:
-            config = new_config(composed, overrides)
-            for warning in warnings(config, overrides=overrides):
-                logger.warning(warning)
-            task(config)
+            with plain_interrupt():
+                config = new_config(composed, overrides)
+                for warning in warnings(config, overrides=overrides):
+                    logger.warning(warning)
+                task(config)
         except ValueError as error:
             if shows_traceback(error):
                 raise
@@ -150,7 +152,7 @@ def hydra_main(
     program, previous = sys.argv[0], sys.argv
     try:
         context = _previewing(prepared) if is_preview else nullcontext(prepared)
-        with recipe_sources(), _single_composition(prepared), context as own:
+        with recipe_sources(), _single_composition(prepared), _interruptible(), context as own:
             sys.argv = [program, *own]
             hydra.main(version_base="1.3", config_path=config_dir(), config_name="config")(run)()
     except BaseException:
@@ -171,6 +173,17 @@ def _single_composition(arguments: Sequence[str]) -> Iterator[None]:
         yield
     finally:
         Hydra.get_mode = get_mode  # type: ignore[method-assign]
+
+
+@contextmanager
+def _interruptible() -> Iterator[None]:
+    """Keeps Hydra from printing the errors that Ctrl-C causes in the middle of a composition."""
+    load = ConfigLoaderImpl.load_configuration
+    ConfigLoaderImpl.load_configuration = plain_interrupt()(load)  # type: ignore[method-assign]
+    try:
+        yield
+    finally:
+        ConfigLoaderImpl.load_configuration = load  # type: ignore[method-assign]
 
 
 @contextmanager

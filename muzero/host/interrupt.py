@@ -35,10 +35,10 @@ def raise_if_interrupted() -> None:
 
 @contextmanager
 def plain_interrupt() -> Iterator[None]:
-    """Unwraps a KeyboardInterrupt that has become the cause of another exception.
+    """Raises KeyboardInterrupt in place of an exception that Ctrl-C has caused.
 
     C++ extension modules wrap it in an ImportError while they load, and Python 3.11 wraps it in a
-    RuntimeError while it creates a dataclass.
+    RuntimeError while it creates a dataclass. OmegaConf fails while it cleans up after it.
     """
     try:
         yield
@@ -48,6 +48,7 @@ def plain_interrupt() -> Iterator[None]:
             cause = cause.__cause__
         if isinstance(cause, KeyboardInterrupt):
             raise cause from None
+        raise_if_interrupted()
         raise
 
 
