@@ -10,9 +10,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from manual.defaults import defaults, is_automatic
 from omegaconf import MISSING
 
-from muzero.cli.arguments import default_of, show, type_name
+from muzero.cli.arguments import show, type_name
 from muzero.config.algorithms import ALGORITHMS, FEATURES, Algorithm
 from muzero.config.couplings import COUPLINGS
 from muzero.config.describe import field_sentences
@@ -57,8 +58,9 @@ muzero-train env=gym env.id=Acrobot-v1
   `resume=` and the other commands read it, and accept overrides of single settings outside the
   `env` and `network` sections.
 
-The tables give the default of the schema; `null` means "not set". A group's option may set another
-value, so use `--cfg job` to see what a command uses.
+The tables give the value that a new run gets; `null` means "not set". Where a default is marked
+*automatic*, the task, the budget or the hardware may choose another value, which `--cfg job` shows.
+A recipe, or an option such as `search=puct`, also replaces defaults.
 """
 
 
@@ -145,9 +147,7 @@ def page() -> str:
         for kind, variant in VARIANTS.get(section, {}).items():
             if variant is schema:
                 continue
-            inherited = {field.name for field in dataclasses.fields(schema)} - _changed(
-                variant, schema
-            )
+            inherited = _inherited(section, variant, schema)
             parts.append(
                 f"### {section}: "
                 f"{kind}\n\n{variant.__doc__}\n\n{_table(section, variant, skip=inherited)}"
@@ -155,16 +155,11 @@ def page() -> str:
     return "\n".join([*parts, *_model_tables()])
 
 
-def _changed(variant: type[Any], base: type[Any]) -> set[str]:
-    """Returns the inherited settings, other than `kind`, that have another default in a variant."""
-    defaults = {field.name: default_of(field) for field in dataclasses.fields(base)}
-    return {
-        field.name
-        for field in dataclasses.fields(variant)
-        if field.name in defaults
-        and field.name != "kind"
-        and default_of(field) != defaults[field.name]
-    }
+def _inherited(section: str, variant: type[Any], base: type[Any]) -> set[str]:
+    """Returns `kind`, and the fields of `base` that have the same default in a variant."""
+    own = defaults(section, variant)
+    same = [name for name, default in defaults(section, base).items() if own[name] == default]
+    return {"kind", *(name.partition(".")[2] for name in same)}
 
 
 def _tiers() -> str:
@@ -212,22 +207,27 @@ def _table(section: str, schema: type[Any], skip: set[str] | None = None) -> str
 
 def _rows(section: str, schema: type[Any], skip: set[str]) -> Iterator[str]:
     hints, sentences = typing.get_type_hints(schema), field_sentences(schema)
+    values = defaults(section, schema)
     for field in dataclasses.fields(schema):
+        name = f"{section}.{field.name}".removeprefix(".")
         if field.name in skip:
             continue
-        name = f"{section}.{field.name}".removeprefix(".")
-        default = default_of(field)
-        value = "required" if default is MISSING else f"`{show(default)}`"
         choices = choices_of(field) or (VARIANTS[section] if field.name == "kind" else ())
         cells = [
             f"`{name}`",
             "**core**" if tier_of(name) == "core" else tier_of(name),
             type_name(hints[field.name]),
-            value,
+            _default(name, values[name]),
             ", ".join(f"`{choice}`" for choice in choices) or str(range_of(field) or ""),
             sentences[field.name],
         ]
         yield f"| {' | '.join(cell.replace('|', chr(92) + '|') for cell in cells)} |"
+
+
+def _default(name: str, value: Any) -> str:
+    if value is MISSING:
+        return "required"
+    return f"`{show(value)}`" + (", *automatic*" if is_automatic(name, value) else "")
 
 
 if __name__ == "__main__":

@@ -1,2 +1,2 @@
-# Other settings use the schema's defaults.
-cuda_graph: null
+# Uses the schema's defaults.
+{}

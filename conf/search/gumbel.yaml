@@ -1,5 +1,4 @@
 # Gumbel MuZero: works with few simulations, and explores through its Gumbel noise.
 kind: gumbel
-device: auto
 # Derived from the number of simulations.
 max_num_considered_actions: null

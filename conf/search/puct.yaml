@@ -1,4 +1,3 @@
 # MuZero: PUCT with Dirichlet noise at the root; moves are sampled from the visit counts.
 kind: puct
-device: auto
 num_simulations: 50

@@ -165,10 +165,10 @@ class LearnerConfig:
     """
     compile: bool = False
     """Compile the learner's networks with torch.compile."""
-    cuda_graph: bool | None = False
+    cuda_graph: bool | None = None
     """On a GPU, launch steps without waiting for them, read their metrics and priorities one step
-    late, and replay them as a CUDA graph. null, the default of new runs, captures only built-in
-    networks and losses; true also captures custom ones; false waits for every step.
+    late, and replay them as a CUDA graph. null captures only built-in networks and losses; true
+    also captures custom ones; false waits for every step.
     """
     frames_on_device: bool | None = None
     """Keep a copy of the replay buffer's frames on the GPU, so that batches carry only indices

@@ -144,9 +144,9 @@ class SearchConfig:
     """`auto` uses CUDA graphs on a GPU, and compiled kernels on a CPU if they reproduce the
     network's modules. `strict` fails if one does not. `torch` only calls the PyTorch modules.
     """
-    device: str = one_of("auto", "cpu", "learner", default="learner")
-    """Where searches run the network: on the `cpu`, or on the `learner`'s kind of device. `auto`,
-    the default of new runs, keeps small MLPs on the CPU, where they run compiled.
+    device: str = one_of("auto", "cpu", "learner", default="auto")
+    """Where searches run the network: on the `cpu`, or on the `learner`'s kind of device. `auto`
+    keeps small MLPs on the CPU, where they run compiled.
     """
     cuda_graph: bool = True
     """On CUDA, capture the network's step inside the tree as a CUDA graph and replay it."""
