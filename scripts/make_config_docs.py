@@ -1,4 +1,4 @@
-"""Generates docs/configuration.md: every setting with its tier, type, default and description.
+"""Generates docs/configuration.md: each setting with its tier, type, default and description.
 
 Run: make config-docs, or python scripts/make_config_docs.py [--check]
 """
@@ -111,12 +111,16 @@ def _model_tables() -> list[str]:
             "| A new run's command sets any of | Effect |",
             "| --- | --- |",
             *(
-                f"| {', '.join(f'`{name}`' for name in triggers)} | {effect} |"
+                f"| {', '.join(f'`{name}`' for name in filter(_is_shown, triggers))} | {effect} |"
                 for triggers, effect, _ in COUPLINGS.values()
             ),
         ],
     }
     return ["\n".join([f"## {title}", "", *rows, ""]) for title, rows in tables.items()]
+
+
+def _is_shown(name: str) -> bool:
+    return tier_of(name) in TIERS
 
 
 def _cell(algorithm: Algorithm, feature: str) -> str:
@@ -143,6 +147,8 @@ def page() -> str:
     }
     parts = [HEADER, _tiers(), _groups(), "## The run\n\n" + _table("", Config, skip=set(sections))]
     for section, schema in sections.items():
+        if not any(_rows(section, schema, set())):
+            continue
         parts.append(f"## {section}\n\n{schema.__doc__}\n\n{_table(section, schema)}")
         for kind, variant in VARIANTS.get(section, {}).items():
             if variant is schema:
@@ -172,7 +178,9 @@ def _tiers() -> str:
     return "\n".join(
         [
             "## Tiers\n",
-            "Every setting is accepted, whatever its tier.\n",
+            "Every setting is accepted, whatever its tier. A run's `config.yaml` also holds "
+            "internal constants of the methods, so that a later release does not change the run. "
+            "They are not meant to be tuned, and this page omits them.\n",
             "| tier | settings | meaning |",
             "| --- | --- | --- |",
             *rows,
@@ -210,7 +218,7 @@ def _rows(section: str, schema: type[Any], skip: set[str]) -> Iterator[str]:
     values = defaults(section, schema)
     for field in dataclasses.fields(schema):
         name = f"{section}.{field.name}".removeprefix(".")
-        if field.name in skip:
+        if field.name in skip or not _is_shown(name):
             continue
         choices = choices_of(field) or (VARIANTS[section] if field.name == "kind" else ())
         cells = [

@@ -211,8 +211,7 @@ class SelfPlayConfig:
     """
     graph_simulations: int = limited(0, AT_LEAST_0)
     """On a grid: the edges that a [graph search](methods.md#graph-search) may evaluate at the start
-    of an episode, and again in `graph.moves_per_budget` moves. Self-play follows its plans. 0
-    disables it.
+    of an episode, and again in every 256 moves. Self-play follows its plans. 0 disables it.
     """
     familiar_count: int | None = limited(None, Range(1, 255))
     """With `graph_simulations`: once every nearby action has been played this often in its local

@@ -1,7 +1,7 @@
-"""Sorts the settings into core, advanced and experimental, for the reference and `--help`.
+"""Sorts the settings into tiers, for the reference and `--help`.
 
-A tier only guides the reader: every setting is accepted and supported. A setting that is not
-listed here is advanced.
+A tier only guides the reader: every setting is accepted and saved. A setting that is not listed
+here is advanced.
 """
 
 import textwrap
@@ -15,7 +15,7 @@ TIERS = {
     "advanced": "paper constants, special environments and operations; the defaults usually fit",
     "experimental": "tested for correctness, but with little measured benefit, or on one game only",
 }
-"""The meaning of each tier."""
+"""The meaning of each tier that users see."""
 
 CORE = {
     "": "seed run_dir resume init_from",
@@ -43,17 +43,27 @@ EXPERIMENTAL = {
     "selfplay": "progressive_* full_search_fraction fast_simulations reuse_subtree",
     "targets": "correction td_lambda_warmup",
     "learner": "contrastive_loss_weight sync max_gradient_lag",
+    "reanalyze": "graph_simulations",
     "runtime": "inference num_inference_servers on_lost_server max_workers controller_seconds",
     "gatekeeping": "*",
     "league": "*",
 }
 """Space-separated names or wildcard patterns by section."""
 
+INTERNAL = {
+    "env": "preprocessing",
+    "network": "relative_scales advantage_rank reward_unit brightness_unit other_sprites_weight "
+    "reward_weight end_weight",
+    "graph": "*",
+    "reanalyze": "temperature imagined_*",
+}
+"""Constants of the methods, and what only stored runs need. No page lists them."""
+
 
 def tier_of(name: str) -> str:
     """Returns the tier of a setting such as `learner.batch_size`."""
     section, _, leaf = name.rpartition(".")
-    for tier, listed in (("core", CORE), ("experimental", EXPERIMENTAL)):
+    for tier, listed in (("core", CORE), ("experimental", EXPERIMENTAL), ("internal", INTERNAL)):
         if any(fnmatchcase(leaf, pattern) for pattern in listed.get(section, "").split()):
             return tier
     return "advanced"

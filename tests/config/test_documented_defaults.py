@@ -9,6 +9,7 @@ from muzero.cli.arguments import show
 from muzero.config.checks.single import settings
 from muzero.config.compose import compose
 from muzero.config.schema import Config
+from muzero.config.tiers import all_settings, tier_of
 from muzero.train.resolve.order import complete
 from tests.config.typed_commands import ROOT
 from tests.train.commands import adapted
@@ -73,6 +74,12 @@ def test_files_give_the_documented_defaults(page: str, command: str) -> None:
 def test_new_run_gets_the_documented_defaults(page: str, command: str) -> None:
     """If this fails after you added a choice, see `scripts/manual/defaults.py`."""
     assert misdocumented(page, complete(adapted(*command.split()))) == {}
+
+
+def test_reference_omits_exactly_the_internal_settings(page: str) -> None:
+    internal = {name for name in all_settings() if tier_of(name) == "internal"}
+    assert set(all_settings()) - dict(_ROW.findall(page)).keys() == internal
+    assert [name for name in internal if f"`{name}`" in page] == []
 
 
 def test_reference_shows_the_values_of_files_and_marks_only_choices(page: str) -> None:

@@ -1,5 +1,6 @@
-"""The core, advanced and experimental tiers of the settings."""
+"""The tiers of the settings."""
 
+import re
 from collections import Counter
 from fnmatch import filter as matching
 from pathlib import Path
@@ -9,12 +10,12 @@ import pytest
 from muzero.cli.hydra_main import hydra_main
 from muzero.config.sources import read_yaml
 from muzero.config.store import config_dir
-from muzero.config.tiers import CORE, EXPERIMENTAL, all_settings, tier_of
+from muzero.config.tiers import CORE, EXPERIMENTAL, INTERNAL, all_settings, tier_of
 
 
 def test_every_listed_name_exists_and_is_in_one_tier() -> None:
     settings = all_settings()
-    for tier, listed in (("core", CORE), ("experimental", EXPERIMENTAL)):
+    for tier, listed in (("core", CORE), ("experimental", EXPERIMENTAL), ("internal", INTERNAL)):
         for section, patterns in listed.items():
             for pattern in patterns.split():
                 found = matching(settings, f"{section}.{pattern}".removeprefix("."))
@@ -50,5 +51,7 @@ def test_help_lists_each_setting_under_its_tier(capsys: pytest.CaptureFixture[st
     advanced, _, experimental = rest.partition("Experimental settings")
     texts = {"core": core, "advanced": advanced, "experimental": experimental}
     for name in all_settings():
-        assert name.rpartition(".")[2] in texts[tier_of(name)], name
+        if tier_of(name) != "internal":
+            assert name.rpartition(".")[2] in texts[tier_of(name)], name
+    assert not re.search(r"leaf_cost|imagined_lambda|reward_unit", core + rest)
     assert "reuse_subtree" not in core + advanced

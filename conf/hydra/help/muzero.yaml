@@ -16,7 +16,7 @@ footer: |
   -cd DIRECTORY                 also load custom files, such as DIRECTORY/experiment/mine.yaml
   --hydra-help                  list Hydra's other options
 
-  docs/configuration.md describes every setting.
+  docs/configuration.md describes these settings.
 
 template: |
   ${hydra.help.header}
