@@ -68,7 +68,7 @@ def resolved(*words: str) -> Config:
 
 def costs_of(task: Task, config: Config) -> Costs:
     """Scales a task's costs to the network, the searches and the devices of a config."""
-    has_blocks = not config.env.has_sprites
+    has_blocks = not config.env.tracker
     depth = sizes.NETWORK["network.num_blocks"].factor if has_blocks else 1.0
     network = (sizes.WIDTH.factor**2 * depth) ** sizes.size_level(config)
     power = Power.of(config)

@@ -39,9 +39,9 @@ class EnvConfig:
     """
 
     @property
-    def has_sprites(self) -> bool:
-        """Whether the adapter has `env.sprites`, and it is set."""
-        return isinstance(self, GymConfig | AtariConfig) and self.sprites
+    def tracker(self) -> str | None:
+        """The layout whose tracker converts the observations; also its switch and its network."""
+        return "sprites" if isinstance(self, GymConfig | AtariConfig) and self.sprites else None
 
 
 @dataclass(kw_only=True, slots=True)

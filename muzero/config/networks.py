@@ -15,7 +15,6 @@ from muzero.config.limits import (
     one_of,
 )
 from muzero.host import user_code
-from muzero.layouts.registry import network_layout
 
 NUM_CHANCE_CODES = 32
 """Default number of chance codes (Stochastic MuZero, appendix)."""
@@ -109,8 +108,14 @@ class NetworkConfig:
     @property
     def has_entities(self) -> bool:
         """Whether it is the network of a single-player layout."""
-        layout = network_layout(self)
-        return layout is not None and layout.num_players == 1
+        return self.may_compare_states or isinstance(self, TableConfig | SpritesConfig)
+
+    @property
+    def may_compare_states(self) -> bool:
+        """Whether its states may be bits. A user's layout is checked when it has been imported."""
+        if isinstance(self, CustomNetworkConfig):
+            return self.transition == "changes"
+        return isinstance(self, ResNetConfig) and self.encoder == "grid"
 
     @property
     def num_latent_steps(self) -> int:

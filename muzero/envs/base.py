@@ -14,7 +14,7 @@ import numpy.typing as npt
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
-from muzero.layouts.base import Layout
+from muzero.layouts.base import BaseLayout, Layout
 
 FloatArray = npt.NDArray[np.float32]
 IntArray = npt.NDArray[np.int32]
@@ -104,7 +104,7 @@ class EnvSpec:
     """Whether a batched simulator plays the games, which cannot be restored or copied."""
     symmetries: Symmetries | None = field(default=None, compare=False)
     """Board symmetries that leave the game unchanged; None if none are known."""
-    state_layout: Layout | None = field(default=None, compare=False)
+    state_layout: BaseLayout | None = field(default=None, compare=False)
     """How `algorithm=muzero` reads a frame, as a new run found it and saved it; None without."""
     notes: tuple[str, ...] = field(default=(), compare=False)
     """Non-obvious decisions about how the environment is interpreted, for the user to check."""
@@ -141,7 +141,7 @@ class EnvSpec:
     def entities(self) -> Layout | None:
         """The `state_layout` of a single-player task."""
         layout = self.state_layout
-        return layout if layout is not None and layout.num_players == 1 else None
+        return layout if isinstance(layout, Layout) else None
 
     @property
     def observation_shape(self) -> tuple[int, ...]:

@@ -18,7 +18,7 @@ from muzero.config.schema import Config
 from muzero.config.supports import fit_supports
 from muzero.envs.base import EnvSpec
 from muzero.envs.symmetry import Symmetries
-from muzero.layouts.base import Layout
+from muzero.layouts.base import BaseLayout
 from muzero.layouts.plain import from_plain
 from muzero.layouts.registry import from_entry
 
@@ -188,7 +188,7 @@ def with_derived(spec: EnvSpec, derived: dict[str, Any]) -> EnvSpec:
     return spec
 
 
-def saved_layout(config: EnvConfig) -> Layout | None:
+def saved_layout(config: EnvConfig) -> BaseLayout | None:
     """Returns the layout in the description, if it has one."""
     with reading_interface():
         return from_entry(saved_interface(config).get(DERIVED, {}))

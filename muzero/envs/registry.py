@@ -54,7 +54,7 @@ def make_env(config: EnvConfig, batch_size: int, *, pausable: bool = False) -> B
     """
     if batch_size < 1:
         raise ValueError(f"batch_size={batch_size} must be at least 1")
-    if tracked_layout(config):
+    if config.tracker:
         spec = make_spec(config)
         return TrackedEnv(make_screens(config, batch_size), spec)
     module, class_name = _adapter(config)
@@ -75,8 +75,7 @@ def make_screens(config: EnvConfig, batch_size: int) -> BatchedEnv:
 
 def untracked(config: AnyConfig) -> AnyConfig:
     """Returns the settings under which an adapter's observations pass through no tracker."""
-    layout = tracked_layout(config)
-    changes: dict[str, Any] = {str(layout.env_setting): False} if layout else {}
+    changes: dict[str, Any] = {config.tracker: False} if config.tracker else {}
     return replace(config, **changes)
 
 

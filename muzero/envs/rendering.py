@@ -17,7 +17,7 @@ from muzero.envs.base import BoolArray, EnvSpec, TimeStep
 from muzero.envs.display import as_image, format_action
 from muzero.envs.states import State
 from muzero.envs.whole_games import whole_games
-from muzero.layouts.registry import tracked_layout
+from muzero.layouts.base import TrackedLayout, binary_layout
 
 Image = npt.NDArray[np.uint8]
 ATARI_FRAMES_PER_SECOND = 60
@@ -174,9 +174,9 @@ class GymStage:
                 self._has_drawn = True
                 return shown if isinstance(shown, str) else as_image(np.asarray(shown))
         layout = self._env.frames.layout
-        found = self._spec.state_layout
+        found = binary_layout(self._spec.state_layout)
         is_screen = frame.ndim == 3 and min(frame.shape[1:]) > _LARGEST_GRID
-        if found is not None and found.has_binary_states and not is_screen:
+        if found is not None and not is_screen:
             drawn = found.draw(found.states(frame[None], layout)[0].astype(np.float32))
             if drawn is not None:
                 return drawn
@@ -303,8 +303,8 @@ class TrackedStage:
     """Shows the observed screen with what the layout's tracker sees in it."""
 
     def __init__(self, config: EnvConfig, spec: EnvSpec) -> None:
-        assert isinstance(config, AtariConfig | GymConfig) and spec.state_layout is not None
-        self._layout = spec.state_layout
+        assert isinstance(config, AtariConfig | GymConfig)
+        self._layout = TrackedLayout.of(spec)
         self.remark = self._layout.legend
         self._screens: Stage = (
             GymStage(config, spec) if isinstance(config, GymConfig) else ScreenStage(config)
@@ -339,7 +339,7 @@ class TrackedStage:
 
 def make_stage(config: EnvConfig, spec: EnvSpec) -> Stage:
     """Creates the rendering environment. Raises ValueError if that is not possible."""
-    if tracked_layout(config):
+    if config.tracker:
         return TrackedStage(config, spec)
     if isinstance(config, GymConfig):
         return GymStage(config, spec)

@@ -5,6 +5,7 @@ from dataclasses import replace
 from muzero.config.environments import EnvConfig
 from muzero.envs.interface import DERIVED, saved_interface, saved_layout, with_interface
 from muzero.envs.registry import describe_env, make_spec
+from muzero.layouts.base import Layout
 from muzero.layouts.registry import as_entry
 
 
@@ -14,7 +15,7 @@ def with_current_size(config: EnvConfig) -> EnvConfig:
     Any other change of the environment is left for `make_spec` to report.
     """
     layout = saved_layout(config)
-    if layout is None or not layout.fits_any_size:
+    if not isinstance(layout, Layout) or not layout.fits_any_size:
         return config
     saved = saved_interface(config)
     current = describe_env(replace(config, interface=None))

@@ -11,6 +11,7 @@ import numpy as np
 
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, PausableEnv, SolvableEnv, TimeStep
+from muzero.layouts.base import TrackedLayout
 
 SCREEN = "screen"
 """The entry of `info` in which an Atari game with resized frames gives the full screen."""
@@ -20,11 +21,10 @@ class TrackedEnv:
     """Converts the screens of another `BatchedEnv`."""
 
     def __init__(self, screens: BatchedEnv, spec: EnvSpec) -> None:
-        assert spec.state_layout is not None
         self.spec = spec
         self.batch_size = screens.batch_size
         self._screens = screens
-        self._trackers = [spec.state_layout.tracker() for _ in range(self.batch_size)]
+        self._trackers = [TrackedLayout.of(spec).tracker() for _ in range(self.batch_size)]
         self._frame = np.zeros((self.batch_size, *spec.frame_shape), np.float32)
         self._is_running = np.ones(self.batch_size, np.bool_)
 

@@ -12,6 +12,7 @@ import numpy.typing as npt
 from mcts.base import ROOT_INDEX, FloatArray, Selection
 from muzero.envs.rendering import Image
 from muzero.inference.local import LocalModel
+from muzero.layouts.base import TrackedLayout
 
 PAPER = 255
 GAP = 6
@@ -41,8 +42,8 @@ def with_prediction(
     model: LocalModel, picture: Image, frame: npt.NDArray[Any], actions: Sequence[int]
 ) -> Image:
     """Adds the states after `actions` to the picture of `frame`, if a tracker has marked that."""
-    layout = model.spec.entities
-    if layout is None or layout.env_setting is None:
+    layout = model.spec.state_layout
+    if not isinstance(layout, TrackedLayout):
         return picture
     return layout.draw_prediction(picture, imagine_line(model, frame, actions)[1:])
 

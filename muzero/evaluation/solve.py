@@ -24,7 +24,7 @@ from muzero.evaluation.instance import Instance
 from muzero.evaluation.planned_episode import play_planned
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, model_input
-from muzero.layouts.registry import tracked_layout
+from muzero.layouts.base import TrackedLayout
 
 if TYPE_CHECKING:
     import gymnasium
@@ -105,7 +105,7 @@ def solve(
             return solve(agent, own, seconds=seconds, seed=seed, options=options, clock=clock)
     deadline = clock() + seconds
     translator = agent.translator
-    if tracked_layout(config):  # the search steps and compares images
+    if config.tracker:  # the search steps and compares images
         from muzero.evaluation.gym_translator import GymTranslator
 
         translator = GymTranslator(config)
@@ -176,7 +176,7 @@ def solve(
 
 def _predict(network: LocalModel, observation: npt.NDArray[Any], legal: BoolArray) -> RootOutput:
     """Evaluates frames. Lines that reach one image are merged, so a tracker sees no motion."""
-    if (layout := network.spec.state_layout) and layout.env_setting:
+    if isinstance(layout := network.spec.state_layout, TrackedLayout):
         observation = np.stack([layout.tracker().track(each, None) for each in observation])
     return network.predict(model_input(network, observation, legal))
 

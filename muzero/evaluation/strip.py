@@ -18,6 +18,7 @@ from muzero.evaluation.agent import BatchedAgent
 from muzero.evaluation.imagined_line import draw_line, imagining_model, with_prediction
 from muzero.host.durable import replace_file
 from muzero.inference.local import LocalModel
+from muzero.layouts.base import TrackedLayout
 from muzero.metrics.png import png_url
 
 logger = logging.getLogger(__name__)
@@ -65,7 +66,7 @@ def keep_strip(
                 title, choose = f"an episode of learner step {step}", _live(spec, agent)
             else:
                 choose = _recorded(spec, actions)
-            if spec.state_layout and spec.state_layout.legend:
+            if isinstance(spec.state_layout, TrackedLayout):
                 title += f". {spec.state_layout.legend}"
             stage = make_stage(config, spec)
             model = imagining_model(getattr(agent, "model", None))

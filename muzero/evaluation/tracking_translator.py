@@ -16,7 +16,7 @@ from muzero.envs.tracked import SCREEN
 from muzero.evaluation.gym_translator import GymTranslator
 from muzero.evaluation.histories import MOST_EPISODES, Histories
 from muzero.evaluation.translator import PREVIOUS_ACTION, Positions
-from muzero.layouts.base import Layout, Tracker
+from muzero.layouts.base import TrackedLayout, Tracker
 
 ATARI_WIDTH = 160
 
@@ -24,7 +24,7 @@ ATARI_WIDTH = 160
 class TrackedHistories(Histories):
     """Also keeps the tracker of each episode."""
 
-    def __init__(self, layout: Layout) -> None:
+    def __init__(self, layout: TrackedLayout) -> None:
         super().__init__(1)
         self._layout = layout
         self._trackers: dict[Hashable, Tracker] = {}
@@ -47,13 +47,12 @@ class TrackingTranslator:
     """Converts the images of a Gymnasium environment, or the RGB screens of an Atari game."""
 
     def __init__(self, config: EnvConfig, spec: EnvSpec) -> None:
-        assert spec.state_layout is not None
         self._spec = spec
-        self._layout = spec.state_layout
+        self._layout = TrackedLayout.of(spec)
         self._gym = GymTranslator(config) if isinstance(config, GymConfig) else None
         self.first_action = self._gym.first_action if self._gym else 0
         self.unit = self._gym.unit if self._gym else 1.0
-        self.histories = TrackedHistories(spec.state_layout)
+        self.histories = TrackedHistories(self._layout)
         actions = self.named(np.arange(spec.num_actions))
         self._numbers = {_key(action): number for number, action in enumerate(actions)}
 

@@ -1,4 +1,4 @@
-"""The interface of a layout.
+"""The interfaces of layouts, one for each kind of task.
 
 Shapes: `T` frames or moves, `V` numbers in a frame, `S` size of a state, `H, W` rows and columns.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol, Self
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol, Self, TypeVar
 
 if TYPE_CHECKING:
     import numpy as np
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from muzero.envs.task.games import Games
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
-    from muzero.train.resolve.command import Command as Command  # for the layouts' annotations
 
     Array = npt.NDArray[Any]
     Image = npt.NDArray[np.uint8]
@@ -77,13 +76,67 @@ class Model(NamedTuple):
 class Match(NamedTuple):
     """A layout that fits a task."""
 
-    layout: Layout
+    layout: BaseLayout
     properties: Mapping[str, Any] = {}
     """Fields of the `TaskDescription` that its detection has measured."""
     is_doubtful: bool = False
     """Whether a later layout that clearly fits is preferred."""
     evidence: str | None = None
     """Replaces the layout's summary in the log."""
+
+
+class Choosing(Protocol):
+    """The part of a new run's command that layouts use. The resolver's `Command` implements it."""
+
+    @property
+    def given(self) -> Mapping[str, str]:
+        """The text of each override's value, by group or setting."""
+
+    @property
+    def composed(self) -> Config:
+        """The config without any choices."""
+
+    @property
+    def before_presets(self) -> Config:
+        """The config with the chosen values, but not with the chosen options."""
+
+    @property
+    def config(self) -> Config:
+        """The config with all choices."""
+
+    @property
+    def source(self) -> Config | None:
+        """The config of `init_from`."""
+
+    @property
+    def may_stack_frames(self) -> bool:
+        """Whether neither the command nor `init_from` fixes the number of frames."""
+
+    @property
+    def named_layout(self) -> type[BaseLayout] | None:
+        """The layout that the command asks for."""
+
+    @property
+    def custom_file(self) -> str | None:
+        """An override that selects a file of the user's."""
+
+    def changes(self, *names: str) -> list[str]:
+        """Returns those of the settings to which the command gives an unusual value."""
+
+    def coupled(self, coupling: str) -> Self | None:
+        """Returns the command with a note of a coupling's effect; None if it is not triggered."""
+
+    def choose(self, settings: dict[str, Any], reason: str) -> Self:
+        """Adds those of the settings that neither the command nor its groups state."""
+
+    def insist(self, settings: dict[str, Any], reason: str) -> Self:
+        """Adds settings even if a group states them."""
+
+    def fall_back(self, text: str) -> Self:
+        """Adds a line to the summary: what the run does without, why, and what to change."""
+
+
+Command = TypeVar("Command", bound=Choosing)
 
 
 class Tracker(Protocol):
@@ -117,33 +170,29 @@ class Diagram(Protocol):
         """Returns the cells on which an action is played; none for a pass, for example."""
 
 
-class Layout:
+class BaseLayout:
     """How `algorithm=muzero` reads a task: detection, defaults, conversion, modules and drawing.
 
-    A subclass is a dataclass. Its fields, which may be JSON values and arrays, hold what `detect`
-    has found, and are saved with the run. It needs `name`, `size`, `detect` and `build`.
+    A layout derives from the class of its kind: `Layout` for one player, `TrackedLayout` if its
+    conversion has a state, or `GameLayout` for two players. It is a dataclass. Its fields, which
+    may be JSON values and arrays, hold what `detect` has found, and are saved with the run.
     """
 
     name: ClassVar[str]
-    num_players: ClassVar[int] = 1
-    defaults: ClassVar[Defaults] = Defaults()
+    num_players: ClassVar[int]
     model: ClassVar[Model | None] = None
     """None for a user's layout, which `network.target` names instead."""
-    has_binary_states: bool = False
-    """Whether states are bits. They are then compared exactly, which allows a graph search."""
-    reads_history: ClassVar[bool] = False
-    """Whether the network can use stacked frames."""
-    fits_any_size: ClassVar[bool] = False
-    """Whether the weights fit other sizes of the task, for which `resized` adapts the layout."""
-    batched_roots: ClassVar[int] = 0
-    """If above 0, an agent evaluates the edges below its roots in calls of this size."""
     declarable: ClassVar[str | None] = None
     """Its entry in an environment's `metadata["muzero"]`. A task that has it gets this layout."""
-    env_setting: ClassVar[str | None] = None
-    """For a layout with a `tracker`, the switch in `env` that makes adapters use it."""
-    legend: ClassVar[str] = ""
-    """Explains the marks of `annotate` and `draw_prediction`."""
+    batched_roots: ClassVar[int] = 0
+    """If above 0, an agent evaluates the edges below its roots in calls of this size."""
     export_warning: ClassVar[str | None] = None
+
+    @classmethod
+    def of(cls, spec: EnvSpec | NetworkSpec) -> Self:
+        """Returns the spec's layout, which has to be of this class."""
+        assert isinstance(spec.state_layout, cls)
+        return spec.state_layout
 
     # Detection
 
@@ -153,16 +202,7 @@ class Layout:
 
         An empty reason rules it out without a mention in the log.
         """
-        if config.env.kind != "gym":
-            return "the task is not a Gymnasium environment"
-        if spec.actions.is_row:
-            return "its actions are continuous or multi-discrete"
-        return "env.num_stacked_frames is above 1" if spec.num_stacked_frames > 1 else None
-
-    @classmethod
-    def num_sample_steps(cls, spec: EnvSpec, values: Array) -> int:
-        """Returns how many `Sample.steps` to keep, given the numbers `[T, V]` of the latest."""
-        return 0
+        return None
 
     @classmethod
     def detect(cls, sample: Sample) -> Match | str:
@@ -181,24 +221,13 @@ class Layout:
         return to_plain(self)
 
     @classmethod
-    def from_plain(cls, plain: dict[str, Any]) -> Layout:
+    def from_plain(cls, plain: dict[str, Any]) -> Self:
         """Reverses `to_plain`."""
         from muzero.layouts.plain import from_plain
 
         return cls(**from_plain(plain))
 
-    @classmethod
-    def of(cls, spec: EnvSpec | NetworkSpec) -> Self:
-        """Returns the spec's layout, which has to be of this class."""
-        assert isinstance(spec.state_layout, cls)
-        return spec.state_layout
-
     # Defaults that depend on the task
-
-    @classmethod
-    def fit_env(cls, command: Command) -> Command:
-        """Adds settings of a two-player game that have to precede the detection."""
-        return command
 
     def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
         """Returns why a command that does not ask for this layout is better off without it."""
@@ -209,21 +238,12 @@ class Layout:
         """Adds settings with `command.choose`; for two players, those of the network."""
         return command
 
-    @classmethod
-    def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
-        """Adds the training settings of a two-player game."""
-        return command
-
-    def inherited(self, source: Config, config: Config) -> Layout | None:
+    def inherited(self, source: Config, config: Config) -> Self | None:
         """Returns the layout that a run with `init_from` takes, or None to keep the detected one.
 
         It is called on the source's layout for one player, and on the detected one for two.
         """
         return None
-
-    def resized(self, config: EnvConfig) -> Layout:
-        """Returns the layout for another size of its task. Raises ValueError if none fits."""
-        return self
 
     # Modules
 
@@ -241,49 +261,42 @@ class Layout:
         """Builds the network from the `network` settings, `value_support` and `reward_support`."""
         raise NotImplementedError(f"{type(self).__name__} must define build")
 
-    # Conversion
-
-    @property
-    def size(self) -> int:
-        """`S`, for one player."""
-        raise NotImplementedError(f"{type(self).__name__} must define size")
-
-    @property
-    def num_cells(self) -> int:
-        """The positions at which the network computes features, for estimates of its cost."""
-        return 1
+    # Conversion and export
 
     @property
     def is_symbolic(self) -> bool:
         """Whether the network reads codes, so that the units of an observation do not matter."""
         return False
 
-    def states(self, frames: Array, parts: FrameLayout | None) -> Array:
-        """Converts `T` frames to states `[T, S]` as the network does, for searches that compare."""
-        raise NotImplementedError(f"{type(self).__name__} must define states")
-
-    def split(self, states: Array) -> tuple[Array, Array]:
-        """Splits binary states into planes `[T, H, W, P]` and features `[T, G]`, to explore."""
-        return states[:, None, :, None], states[:, :0]
-
     def fault_finder(self, spec: EnvSpec, *, has_learned_model: bool) -> FaultFinder | None:
         """Returns a function that finds the numbers `[T, V]` which a state cannot represent."""
         return None
 
+    def describe_export(self, description: dict[str, Any]) -> None:
+        """Adds entries to the `agent.json` of an ONNX export."""
+
+
+class GameLayout(BaseLayout):
+    """The layout of a two-player game. It needs `name`, `model`, `detect`, `fit` and `build`."""
+
+    num_players = 2
+    reads_history: ClassVar[bool] = False
+    """Whether the network can use stacked frames."""
+
     @classmethod
-    def tracked_spec(cls, config: EnvConfig, spec: EnvSpec) -> EnvSpec:
-        """Returns an adapter's spec with the frames of `tracker`."""
-        raise NotImplementedError
+    def fit_env(cls, command: Command) -> Command:
+        """Adds settings that have to precede the detection."""
+        return command
 
-    def tracker(self) -> Tracker:
-        """Returns a new tracker, if the layout has an `env_setting`."""
-        raise NotImplementedError
+    @classmethod
+    def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
+        """Adds the training settings, after `fit` has added the network."""
+        return command
 
-    # Drawing and export
-
-    def draw(self, state: Array) -> Image | None:
-        """Returns an RGB picture `[height, width, 3]` of a state `[S]`, or None."""
-        return None
+    @property
+    def num_cells(self) -> int:
+        """The positions at which the network computes features, for estimates of its cost."""
+        return 1
 
     def diagram(self, games: Games, names: Sequence[str]) -> Diagram | None:
         """Returns the board on which a person plays, or None.
@@ -294,9 +307,78 @@ class Layout:
         """
         return None
 
+
+class Layout(BaseLayout):
+    """The layout of a single-player task with discrete actions.
+
+    A subclass is a dataclass. Its fields, which may be JSON values and arrays, hold what `detect`
+    has found, and are saved with the run. It needs `name`, `size`, `detect` and `build`.
+    """
+
+    num_players = 1
+    defaults: ClassVar[Defaults] = Defaults()
+    has_binary_states: bool = False
+    """Whether states are bits. They are then compared exactly, which allows a graph search."""
+    fits_any_size: ClassVar[bool] = False
+    """Whether the weights fit other sizes of the task, for which `resized` adapts the layout."""
+
+    @classmethod
+    def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
+        """Returns a reason unless it is a Gymnasium task with discrete actions and one frame."""
+        if config.env.kind != "gym":
+            return "the task is not a Gymnasium environment"
+        if spec.actions.is_row:
+            return "its actions are continuous or multi-discrete"
+        return "env.num_stacked_frames is above 1" if spec.num_stacked_frames > 1 else None
+
+    @classmethod
+    def num_sample_steps(cls, spec: EnvSpec, values: Array) -> int:
+        """Returns how many `Sample.steps` to keep, given the numbers `[T, V]` of the latest."""
+        return 0
+
+    def resized(self, config: EnvConfig) -> Layout:
+        """Returns the layout for another size of its task. Raises ValueError if none fits."""
+        return self
+
+    @property
+    def size(self) -> int:
+        """`S`, the numbers in a state."""
+        raise NotImplementedError(f"{type(self).__name__} must define size")
+
+    def states(self, frames: Array, parts: FrameLayout | None) -> Array:
+        """Converts `T` frames to states `[T, S]` as the network does, for searches that compare."""
+        raise NotImplementedError(f"{type(self).__name__} must define states")
+
+    def split(self, states: Array) -> tuple[Array, Array]:
+        """Splits binary states into planes `[T, H, W, P]` and features `[T, G]`, to explore."""
+        return states[:, None, :, None], states[:, :0]
+
+    def draw(self, state: Array) -> Image | None:
+        """Returns an RGB picture `[height, width, 3]` of a state `[S]`, or None."""
+        return None
+
     def mark_errors(self, picture: Image, state: Array, truth: Array) -> Image:
         """Marks in the picture of a predicted state where it differs from the real one."""
         return picture
+
+
+class TrackedLayout(Layout):
+    """A single-player layout whose frames a `Tracker` computes from the observations so far.
+
+    Adapters use the tracker if their setting `env.<name>` is true.
+    """
+
+    legend: ClassVar[str] = ""
+    """Explains the marks of `annotate` and `draw_prediction`."""
+
+    @classmethod
+    def tracked_spec(cls, config: EnvConfig, spec: EnvSpec) -> EnvSpec:
+        """Returns an adapter's spec with the frames of `tracker`."""
+        raise NotImplementedError
+
+    def tracker(self) -> Tracker:
+        """Returns a new tracker."""
+        raise NotImplementedError
 
     def annotate(self, observed: Array, frame: Array) -> Image:
         """Returns a picture of what the tracker saw, with what it made of that."""
@@ -306,5 +388,7 @@ class Layout:
         """Adds the predicted states `[T, S]` to the result of `annotate`."""
         raise NotImplementedError
 
-    def describe_export(self, description: dict[str, Any]) -> None:
-        """Adds entries to the `agent.json` of an ONNX export."""
+
+def binary_layout(layout: BaseLayout | None) -> Layout | None:
+    """Returns the layout if its states are bits, which a search can compare exactly."""
+    return layout if isinstance(layout, Layout) and layout.has_binary_states else None

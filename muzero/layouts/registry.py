@@ -7,18 +7,19 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from muzero.layouts.base import Layout
+from muzero.layouts.base import BaseLayout, Layout, TrackedLayout
 from muzero.layouts.custom import CustomLayout
 
 if TYPE_CHECKING:
     from muzero.config.environments import EnvConfig
     from muzero.config.networks import NetworkConfig
 
-LayoutClass = TypeVar("LayoutClass", bound=type[Layout])
+LayoutClass = TypeVar("LayoutClass", bound=type[BaseLayout])
+Kind = TypeVar("Kind", bound=BaseLayout)
 
 BUILT_IN = ("board", "counts", "grid", "table", "sprites")
 """In the order in which they are tried."""
-_LAYOUTS: dict[str, type[Layout]] = {}
+_LAYOUTS: dict[str, type[BaseLayout]] = {}
 
 
 def register_layout(layout: LayoutClass) -> LayoutClass:
@@ -38,40 +39,39 @@ def register_layout(layout: LayoutClass) -> LayoutClass:
 
 
 @cache
-def built_in_layouts() -> tuple[type[Layout], ...]:
+def built_in_layouts() -> tuple[type[BaseLayout], ...]:
     """Returns the layouts of this package. Importing them loads neither PyTorch nor Numba."""
     for name in BUILT_IN:
         import_module(f"muzero.layouts.{name}.layout")
     return tuple(_LAYOUTS[name] for name in BUILT_IN)
 
 
-def all_layouts(num_players: int | None = None) -> dict[str, type[Layout]]:
-    """Returns the layouts for this many players by name, in the order in which they are tried."""
+def all_layouts(kind: type[Kind]) -> dict[str, type[Kind]]:
+    """Returns the layouts of a kind by name, in the order in which they are tried."""
     users = [layout for name, layout in _LAYOUTS.items() if name not in BUILT_IN]
     ordered = (*users, *built_in_layouts())
-    return {each.name: each for each in ordered if num_players in (None, each.num_players)}
+    return {each.name: each for each in ordered if issubclass(each, kind)}
 
 
-def network_layout(network: NetworkConfig) -> type[Layout] | None:
-    """Returns the layout whose network these settings select; `CustomLayout` for any user's."""
-    layouts: list[type[Layout]] = [*built_in_layouts(), CustomLayout]
+def network_layout(network: NetworkConfig, kind: type[Kind]) -> type[Kind] | None:
+    """Returns the layout of a kind whose network is selected; `CustomLayout` for any user's."""
+    layouts = [each for each in (*built_in_layouts(), CustomLayout) if issubclass(each, kind)]
     return next((each for each in layouts if each.has_network(network)), None)
 
 
-def tracked_layout(env: EnvConfig) -> type[Layout] | None:
+def tracked_layout(env: EnvConfig) -> type[TrackedLayout] | None:
     """Returns the layout whose tracker converts this environment's observations, if any does."""
-    tracked = (each for each in built_in_layouts() if getattr(env, each.env_setting or "", False))
-    return next(tracked, None)
+    return all_layouts(TrackedLayout)[env.tracker] if env.tracker else None
 
 
-def as_entry(layout: Layout) -> dict[str, Any]:
+def as_entry(layout: BaseLayout) -> dict[str, Any]:
     """Returns the layout as a part of `env.interface`, which never names code to import."""
-    if layout.name not in (*BUILT_IN, CustomLayout.name):
+    if isinstance(layout, Layout) and layout.name not in (*BUILT_IN, CustomLayout.name):
         layout = CustomLayout(layout.size, layout.has_binary_states, layout.to_plain())
     return {layout.name: layout.to_plain()}
 
 
-def from_entry(entry: Mapping[str, Any]) -> Layout | None:
+def from_entry(entry: Mapping[str, Any]) -> BaseLayout | None:
     """Reverses `as_entry`. A user's layout stays a `CustomLayout` until its class is loaded."""
-    layouts: list[type[Layout]] = [*built_in_layouts(), CustomLayout]
+    layouts: list[type[BaseLayout]] = [*built_in_layouts(), CustomLayout]
     return next((each.from_plain(entry[each.name]) for each in layouts if each.name in entry), None)

@@ -14,7 +14,7 @@ from torch import Tensor, nn
 
 from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.envs.symmetry import Symmetries
-from muzero.layouts.base import Layout
+from muzero.layouts.base import BaseLayout, Layout
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
 from muzero.network.support import Support
@@ -51,7 +51,7 @@ class NetworkSpec:
     """Whether the frames between a move and its chance outcome are stored (`env.afterstates`)."""
     symmetries: Symmetries | None = field(default=None, compare=False, repr=False)
     """Board symmetries that leave the game unchanged; None if none are known."""
-    state_layout: Layout | None = field(default=None, compare=False, repr=False)
+    state_layout: BaseLayout | None = field(default=None, compare=False, repr=False)
     """How `network.transition=changes` reads an observation."""
     is_binary: bool = False
     """Whether all entries of an observation are 0 or 1."""
@@ -74,7 +74,7 @@ class NetworkSpec:
     def entities(self) -> Layout | None:
         """The `state_layout` of a single-player task."""
         layout = self.state_layout
-        return layout if layout is not None and layout.num_players == 1 else None
+        return layout if isinstance(layout, Layout) else None
 
 
 class NetworkOutput(NamedTuple):

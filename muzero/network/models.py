@@ -14,7 +14,7 @@ from muzero.frozen.networks import (
     frame_model,
     value_prefix,
 )
-from muzero.layouts.base import Layout
+from muzero.layouts.base import BaseLayout
 from muzero.layouts.registry import built_in_layouts
 from muzero.network import custom, encoder, mlp, resnet, seats
 from muzero.network.action_values import network as action_values
@@ -71,7 +71,7 @@ class Model:
     """Yields a message for each further requirement of the class that is not met."""
 
 
-def _of_layout(layout: type[Layout]) -> Model:
+def _of_layout(layout: type[BaseLayout]) -> Model:
     assert layout.model is not None
     name, backbone, encoder, reads_parts = layout.model
 

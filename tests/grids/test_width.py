@@ -2,6 +2,7 @@
 
 import pytest
 
+from muzero.layouts import Layout
 from muzero.layouts.grid.layout import Grid
 from muzero.layouts.registry import network_layout
 from tests.train.layouts import resolved
@@ -21,5 +22,5 @@ TILES = "env=gym env.id=tests.grids.games:GridTiles-v0"
 )
 def test_small_grids_with_many_kinds_of_objects_get_more_channels(task, settings, channels):
     config = resolved(task, f"algorithm=muzero {settings}")
-    assert network_layout(config.network) is Grid
+    assert network_layout(config.network, Layout) is Grid
     assert config.network.num_channels == channels

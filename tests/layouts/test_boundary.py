@@ -10,7 +10,7 @@ from muzero.layouts.registry import BUILT_IN
 
 ROOT = Path(muzero.__file__).parents[1]
 EXEMPT = {
-    "muzero/config/environments.py": "the released property EnvConfig.has_sprites",
+    "muzero/config/environments.py": "the property that reads the setting env.sprites",
     "muzero/inference/compiled.py": "the table of kernels",
 }
 KERNELS = ("muzero/inference/board_evaluator.py", "muzero/inference/grid_evaluator.py")

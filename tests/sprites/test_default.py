@@ -84,4 +84,4 @@ def test_sprites_without_a_screen_are_rejected():
 
 @pytest.mark.medium
 def test_two_colours_are_sprites_and_not_tiny_tiles():
-    assert layouts.resolved(" ".join([*TASK, "+env.kwargs.look=monochrome"])).env.has_sprites
+    assert layouts.resolved(" ".join([*TASK, "+env.kwargs.look=monochrome"])).env.sprites

@@ -7,7 +7,6 @@ from muzero.config.checks.model import Unused
 from muzero.config.checks.problem import Problem
 from muzero.config.couplings import COUPLINGS
 from muzero.config.schema import Config
-from muzero.layouts.registry import tracked_layout
 
 IMAGINATION = (
     *("reanalyze.min_trust", "reanalyze.horizon", "reanalyze.imagined_per_sample"),
@@ -77,11 +76,11 @@ def latent_dynamics_problems(config: Config) -> Iterator[Problem]:
 
 def tracking_problems(config: Config) -> Iterator[Problem]:
     """Yields each setting that conflicts with the tracker of a layout."""
-    if (layout := tracked_layout(config.env)) is None:
+    if (tracker := config.env.tracker) is None:
         return
-    switch = f"env.{layout.env_setting}"
+    switch = f"env.{tracker}"
     for name, value, needed in (
-        ("network", config.network.kind, layout.name),
+        ("network", config.network.kind, tracker),
         ("search.dynamics", config.search.dynamics, "learned"),
         ("env.num_stacked_frames", config.env.num_stacked_frames, 1),
         ("data.paths", config.data.paths, []),

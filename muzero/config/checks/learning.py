@@ -9,7 +9,6 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.config.replay import PROBE_FRACTION
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
-from muzero.layouts.registry import network_layout, tracked_layout
 
 
 def learning_problems(config: Config, facts: Facts) -> Iterator[Problem]:
@@ -152,7 +151,7 @@ def _end_of_data(config: Config, facts: Facts) -> Iterator[Problem]:
         return
     needed = steps_to_fill(config, facts)
     held_back = needed - replay.min_size
-    if tracked_layout(config.env):  # its probe counts against the budget
+    if config.env.tracker:  # its probe counts against the budget
         needed = math.ceil(needed / (1.0 - PROBE_FRACTION))
     if replay.max_env_steps < needed:
         yield Problem(
@@ -243,11 +242,7 @@ def _revisits(config: Config, facts: Facts) -> Iterator[Problem]:
 
 
 def _graph_search(config: Config) -> Iterator[Problem]:
-    layout = network_layout(config.network)
-    # A user's layout is checked when it has been imported.
-    may_compare = layout is not None and (
-        layout.has_binary_states or config.network.kind == "custom"
-    )
+    may_compare = config.network.may_compare_states
     for role in ("selfplay", "reanalyze", "evaluation"):
         if (count := getattr(config, role).graph_simulations) and not may_compare:
             yield Problem(

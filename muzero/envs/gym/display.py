@@ -22,6 +22,7 @@ from muzero.envs.display import Board, MoveText, as_image
 from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.game import GymGame, GymPosition, Node
 from muzero.envs.task.games import Games, flat_frame
+from muzero.layouts.base import GameLayout
 
 logger = logging.getLogger(__name__)
 
@@ -36,7 +37,7 @@ class GymReader:
     def __init__(self, game: GymGame) -> None:
         self.name = game.spec.name
         self._game = game
-        layout = game.spec.state_layout
+        layout = GameLayout.of(game.spec) if game.spec.state_layout else None
         leaves = [leaf for each in game.scratch.frames.converters for leaf in each.leaves]
         names = [".".join(map(str, path)) for path, x in leaves for _ in range(spaces.flatdim(x))]
         self._diagram = None if layout is None else layout.diagram(self._sample(), names)

@@ -11,7 +11,7 @@ import numpy as np
 from muzero.config.checks.single import field_problems
 from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, limited
 from muzero.envs.symmetry import Symmetries
-from muzero.layouts.base import Layout
+from muzero.layouts.base import BaseLayout
 from muzero.layouts.plain import to_plain
 from muzero.layouts.registry import all_layouts, as_entry
 
@@ -72,7 +72,7 @@ class TaskDescription(Properties):
     num_players: int = 1
     pays_outcomes: bool = False
     """Whether the only rewards were one amount for a win and its negative for a loss."""
-    found: Layout | None = None
+    found: BaseLayout | None = None
     misfits: tuple[str, ...] = ()
     """Without a layout, why each that was tried does not fit."""
     symmetries: Symmetries | None = None
@@ -134,7 +134,8 @@ def declared_properties(name: str, entries: Mapping[str, Any]) -> dict[str, Any]
     """
     where = f'{name}: metadata["muzero"]'
     types: dict[str, Any] = {each.name: each.type for each in fields(Properties)}
-    others = [VERIFIED, *(each.declarable for each in all_layouts().values() if each.declarable)]
+    layouts = all_layouts(BaseLayout)
+    others = [VERIFIED, *(each.declarable for each in layouts.values() if each.declarable)]
     declared = {key: value for key, value in entries.items() if key not in others}
     if declared.keys() - types.keys():
         known = ", ".join([*types, *others])
@@ -152,7 +153,7 @@ def declared_properties(name: str, entries: Mapping[str, Any]) -> dict[str, Any]
             )
             raise ValueError(f"{where}: {key} is {given!r}; give it the type {wanted}")
         values[key] = value
-    if values.get("layout", "none") not in (names := [*all_layouts(), "none"]):
+    if values.get("layout", "none") not in (names := [*layouts, "none"]):
         near = difflib.get_close_matches(values["layout"], names, n=1)
         hint = f"; did you mean {near[0]}?" if near else ""
         raise ValueError(

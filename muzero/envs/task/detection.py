@@ -16,7 +16,7 @@ from muzero.envs.task.allowance import Allowance, repeat_of
 from muzero.envs.task.games import Games, play_games
 from muzero.envs.task.random_play import RandomPlay
 from muzero.envs.whole_batches import simulator_size
-from muzero.layouts.base import Layout, Match
+from muzero.layouts.base import BaseLayout, Layout, Match
 from muzero.layouts.registry import all_layouts, tracked_layout
 
 NO_STEPS = "every random move ended its episode"
@@ -67,7 +67,7 @@ class Sample:
 
 def why_no_layout(config: Config, spec: EnvSpec) -> str | None:
     """Returns why a single-player task has no layout, as far as its spaces show."""
-    reasons = [each.why_unfit(config, spec) for each in all_layouts(1).values()]
+    reasons = [each.why_unfit(config, spec) for each in all_layouts(Layout).values()]
     return None if None in reasons else _joined(reasons)
 
 
@@ -99,7 +99,9 @@ def select_layout(sample: Sample, wanted: str) -> Match | list[str]:
         wanted: The name of the only layout to try, or `any`.
     """
     config = sample.config
-    layouts: Iterable[type[Layout]] = all_layouts(sample.spec.num_players).values()
+    layouts = [
+        x for x in all_layouts(BaseLayout).values() if x.num_players == sample.spec.num_players
+    ]
     if tracked := tracked_layout(config.env):
         layouts = [tracked]
     elif wanted != "any":

@@ -24,7 +24,7 @@ from muzero.envs.task.passes import keeps_numbers, passes_to_end
 from muzero.envs.task.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, find_path_rewards
 from muzero.envs.task.random_play import RandomPlay, omitted_state
 from muzero.envs.whole_batches import simulator_size
-from muzero.layouts.base import Match
+from muzero.layouts.base import Match, binary_layout
 
 T = TypeVar("T")
 
@@ -246,7 +246,7 @@ class Probe:
                 return self._with_game(task, sample, wanted)
             task = _with_match(task, select_layout(sample, wanted))
 
-        is_exact = task.found is not None and task.found.has_binary_states
+        is_exact = binary_layout(task.found) is not None
         if is_exact and not (task.has_chance or task.draws_random_numbers or spec.is_batched):
             differs = self._once("replay", env, lambda: self._replay_differs(config))
             task = replace(task, draws_random_numbers=differs)
@@ -314,7 +314,7 @@ def _with_loops(task: TaskDescription, played: RandomPlay) -> TaskDescription:
     if loops is None or (played.onward < 0.0).any():  # an opponent can leave any loop
         return task
     # The search of a grid compares the states that its moves reach, so chance does not mislead it.
-    is_exact = task.found is not None and task.found.has_binary_states
+    is_exact = binary_layout(task.found) is not None
     if not is_exact and (played.stochastic or len(loops.rates) == 0):
         return task
     if len(loops.rates) == 0:

@@ -21,6 +21,7 @@ from muzero.envs.stacking import FrameStack
 from muzero.envs.task.draws import DrawWatch
 from muzero.envs.task.hidden_state import MOST_FEATURES, Trace
 from muzero.envs.task.loops import LoopFinder, Loops, joined
+from muzero.layouts.base import Layout
 from muzero.layouts.registry import all_layouts
 
 NUM_ROWS = 16
@@ -110,7 +111,7 @@ class RandomPlay:
 
 def _num_kept_steps(spec: EnvSpec, values: npt.NDArray[Any]) -> int:
     """Returns how many steps the layouts need, given the numbers of the latest ones."""
-    return max(each.num_sample_steps(spec, values) for each in all_layouts().values())
+    return max(each.num_sample_steps(spec, values) for each in all_layouts(Layout).values())
 
 
 def play_randomly(

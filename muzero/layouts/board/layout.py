@@ -18,7 +18,7 @@ from muzero.envs.interface import saved_interface, saved_layout
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.conversion import TOLERANCE, Fault, third_values
 from muzero.envs.task.games import value_scales
-from muzero.layouts.base import Layout, Match, Model
+from muzero.layouts.base import GameLayout, Match, Model
 from muzero.layouts.registry import register_layout
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ _SIZES = ("observation_shape", "num_actions")
 
 @register_layout
 @dataclass(frozen=True, eq=False, kw_only=True)
-class Board(Layout):
+class Board(GameLayout):
     """How to read a frame as planes in the mover's view, and where each action is played.
 
     The planes lose nothing of a frame, whose last entry is the player to move. An unsuitable
@@ -44,7 +44,6 @@ class Board(Layout):
     """
 
     name = "board"
-    num_players = 2
     model = Model("BoardNetwork", "resnet", "conv", reads_parts=True)
     reads_history = True
     declarable = "action_layout"
@@ -124,11 +123,6 @@ class Board(Layout):
     def summary(self) -> str:
         """Describes the board for the log."""
         return f"a board of {self.height}x{self.width} squares"
-
-    @classmethod
-    def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
-        """Returns None, since only random games show whether the actions have squares."""
-        return None
 
     @classmethod
     def detect(cls, sample: Sample) -> Match | str:

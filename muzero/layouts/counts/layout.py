@@ -21,7 +21,7 @@ from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.conversion import TOLERANCE, Fault, Values
 from muzero.envs.task.games import value_scales
 from muzero.layouts.arrays import CLEARLY_LESS, Array, aligned, arrays_of, paired
-from muzero.layouts.base import Layout, Match, Model, Unsuitable
+from muzero.layouts.base import GameLayout, Match, Model, Unsuitable
 from muzero.layouts.registry import register_layout
 
 if TYPE_CHECKING:
@@ -56,11 +56,10 @@ _NO_BOARD = (
 
 @register_layout
 @dataclass(frozen=True, eq=False, kw_only=True)
-class Counts(Layout):
+class Counts(GameLayout):
     """How to read a frame as integers."""
 
     name = "counts"
-    num_players = 2
     model = Model("CountNetwork", "mlp", "flat", reads_parts=True)
 
     factors: npt.NDArray[np.float64]

@@ -59,7 +59,7 @@ class Recording(NamedTuple):
 def detect(sample: Sample, kind: type[Sprites]) -> Match | str:
     """Describes the sprites of a screen. Unless they were asked for, they have to move."""
     config = sample.config.env
-    is_required = sample.is_named or config.has_sprites or config.kind == "atari"
+    is_required = sample.is_named or config.tracker or config.kind == "atari"
 
     def check() -> str | None:
         return why_not_flat(config, sample.take_steps(NUM_FLATNESS_STEPS))

@@ -10,7 +10,7 @@ import numpy as np
 
 from muzero.envs.base import EnvSpec
 from muzero.envs.layout import MAX_SIDE, array_sides
-from muzero.layouts.base import Defaults, Effort, Layout, Match, Model
+from muzero.layouts.base import Defaults, Effort, Match, Model, TrackedLayout
 from muzero.layouts.registry import register_layout
 from muzero.layouts.sprites import table
 from muzero.layouts.sprites.drawing import LEGEND, draw_paths, draw_sprites
@@ -36,7 +36,7 @@ _EXPORTED_FRAME = (
 
 @register_layout
 @dataclass(frozen=True, eq=False, kw_only=True)
-class Sprites(Layout):
+class Sprites(TrackedLayout):
     """What random play has shown about the screens of a task."""
 
     name = "sprites"
@@ -49,7 +49,6 @@ class Sprites(Layout):
         atari_revisit_cost=0.5,  # frames with velocities and the previous action repeat less often
     )
     batched_roots = 64
-    env_setting = "sprites"
     legend = LEGEND
     export_warning = (
         "These models take a table of sprites, which SpriteTracker computes from screens (see "
@@ -86,7 +85,7 @@ class Sprites(Layout):
     @classmethod
     def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
         """Returns a reason unless the observation is a screen that the settings allow to track."""
-        if config.env.has_sprites or config.env.kind == "atari":
+        if config.env.tracker or config.env.kind == "atari":
             return None
         if reason := super().why_unfit(config, spec) or _why_no_screen(config.env, spec):
             return reason

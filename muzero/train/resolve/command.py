@@ -16,7 +16,7 @@ from muzero.envs.interface import DERIVED, with_interface
 from muzero.envs.registry import describe_env
 from muzero.envs.task.description import TaskDescription
 from muzero.envs.task.probe import Probe
-from muzero.layouts.base import Layout
+from muzero.layouts.base import BaseLayout, Layout
 from muzero.layouts.registry import all_layouts
 from muzero.storage.runs import run_folder
 
@@ -152,14 +152,14 @@ class Command:
         return self.composed.init_from is None and "env.num_stacked_frames" not in self.stated
 
     @property
-    def named_layout(self) -> type[Layout] | None:
+    def named_layout(self) -> type[BaseLayout] | None:
         """The layout that the command asks for, as in `network=board`."""
         from muzero.network.custom import layout_class  # imports torch
 
         network = self.composed.network
-        if (named := all_layouts().get(self.given.get("network", ""))) is None:
+        if (named := all_layouts(BaseLayout).get(self.given.get("network", ""))) is None:
             return layout_class(network)
-        return named if named.num_players == 1 or named.has_network(network) else None
+        return named if issubclass(named, Layout) or named.has_network(network) else None
 
     @property
     def custom_file(self) -> str | None:

@@ -26,7 +26,8 @@ from muzero.envs.registry import describe_env, make_spec
 from muzero.envs.task.description import TaskDescription
 from muzero.envs.task.probe import Probe
 from muzero.host.log_file import DETAIL
-from muzero.layouts.registry import all_layouts, network_layout, tracked_layout
+from muzero.layouts.base import Layout, TrackedLayout
+from muzero.layouts.registry import all_layouts, network_layout
 from muzero.network.custom import layout_class
 from muzero.train.resolve import encoder, recorded, scales
 from muzero.train.resolve.command import Choice, unset, with_values
@@ -130,8 +131,8 @@ class Completion:
 
         network = given.network
         kind = "any" if layout is not None or transition_of(network) == "changes" else None
-        named = layout_class(network) or network_layout(network)
-        if named and named.name in all_layouts(1) and not named.env_setting:
+        named = layout_class(network) or network_layout(network, Layout)
+        if named and named.name in all_layouts(Layout) and not issubclass(named, TrackedLayout):
             kind = named.name
         task = probe.describe(self.config, kind)
         if layout is None and kind is not None:
@@ -174,7 +175,7 @@ class Completion:
             logger.warning("%s", warning)
         num_steps = self._probe.steps(config).num_steps
         budget = ", in addition to replay.max_env_steps"
-        if tracked_layout(config.env):  # its probe learns something that the agent needs
+        if config.env.tracker:  # its probe learns something that the agent needs
             self._save(PROBE_STEPS, num_steps)
             budget = " of replay.max_env_steps"
         logger.info(
@@ -199,7 +200,7 @@ def _is_exact(config: Config, task: TaskDescription) -> bool:
 def _needs_probe(config: Config) -> bool:
     """Returns False for Atari's pixels, offline runs, and recipes that state all their scales."""
     if config.env.kind == "atari":
-        return tracked_layout(config.env) is not None
+        return config.env.tracker is not None
     if config.data.offline:
         return transition_of(config.network) == "changes"
     is_derived = transition_of(config.network) == "changes" or config.network.has_action_values

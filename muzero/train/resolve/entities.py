@@ -12,7 +12,7 @@ from muzero.envs.named_objects import name_of
 from muzero.envs.registry import describe_env, make_spec
 from muzero.envs.task.description import DECLARED, MOST_SURPRISES, TaskDescription
 from muzero.envs.task.detection import layout_advice, why_no_layout
-from muzero.layouts.base import Effort, Layout, Unsuitable
+from muzero.layouts.base import BaseLayout, Effort, Layout, TrackedLayout, Unsuitable
 from muzero.layouts.custom import CustomLayout
 from muzero.layouts.registry import all_layouts, as_entry
 from muzero.network.changes.scalar import ScalarNetwork
@@ -49,8 +49,8 @@ def fit(command: Command) -> Command:
         command = command.choose({"network.transition": "changes"}, "the network has a layout")
     task, layout = describe(command)
     defaults = layout.defaults
-    if layout.env_setting:
-        settings = _tracking(layout) | atari_episodes(command.before_presets)
+    if isinstance(layout, TrackedLayout):
+        settings = _tracking(layout.name) | atari_episodes(command.before_presets)
         command = command.choose(settings, task.evidence["layout"])
     config = command.before_presets
     spec = make_spec(config.env)
@@ -146,17 +146,17 @@ def describe(command: Command) -> tuple[TaskDescription, Layout]:
         raise Unsuitable(f"it needs two players, a grid, a table or sprites, but {reason}")
 
     if config.env.kind == "atari":  # its probe takes long, and only a tracker can read it
-        _check_no_pixels(command, next(x for x in all_layouts(1).values() if x.env_setting))
+        _check_no_pixels(command, next(iter(all_layouts(TrackedLayout))))
         reading = command.choose({"env.num_stacked_frames": 1}, "")
     else:
         reading = command.choose({"env.action_repeat": 1, "env.stochastic": False}, "")
     named = command.named_layout
-    if named and named.name not in all_layouts():
+    if named and named.name not in all_layouts(BaseLayout):
         raise ValueError(f"decorate {named.__name__} with muzero.layouts.register_layout")
-    task = reading.describe(named.name if named and named.num_players == 1 else "any")
+    task = reading.describe(named.name if named and issubclass(named, Layout) else "any")
     layout = run_layout(replace(config, env=describe_env(reading.before_presets.env)), task)
-    if layout.env_setting:
-        _check_no_pixels(command, type(layout))
+    if isinstance(layout, TrackedLayout):
+        _check_no_pixels(command, layout.name)
 
     is_free = config.search.dynamics == "learned" and not command.given.keys() & {
         "network",
@@ -176,16 +176,16 @@ def describe(command: Command) -> tuple[TaskDescription, Layout]:
     return task, layout
 
 
-def _tracking(layout: Layout | type[Layout]) -> Settings:
-    return {f"env.{layout.env_setting}": True, "env.num_stacked_frames": 1}
+def _tracking(tracker: str) -> Settings:
+    return {f"env.{tracker}": True, "env.num_stacked_frames": 1}
 
 
-def _check_no_pixels(command: Command, layout: type[Layout]) -> None:
+def _check_no_pixels(command: Command, tracker: str) -> None:
     """Raises `Unsuitable` if the command has a setting that only pixels can follow."""
     config = command.before_presets
-    differing = [x for x, value in _tracking(layout).items() if value_of(config, x) != value]
+    differing = [x for x, value in _tracking(tracker).items() if value_of(config, x) != value]
     for name in filter(command.given.__contains__, [*COUPLINGS["pixels"].triggers, *differing]):
-        raise Unsuitable(f"{command.quoted(name)}, which asks for pixels instead of {layout.name}")
+        raise Unsuitable(f"{command.quoted(name)}, which asks for pixels instead of {tracker}")
 
 
 def run_layout(config: Config, task: TaskDescription) -> Layout:
@@ -208,7 +208,7 @@ def run_layout(config: Config, task: TaskDescription) -> Layout:
                 return kept
         except ValueError as error:
             raise Unsuitable(str(error)) from error
-    if task.found is None:
+    if not isinstance(task.found, Layout):
         raise Unsuitable(f"{task.evidence['layout']}; {layout_advice(spec)}")
     return task.found
 

@@ -9,6 +9,7 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env, why_no_matches
 from muzero.envs.task.description import TaskDescription
+from muzero.layouts.base import GameLayout
 from muzero.layouts.registry import network_layout
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import Command, Settings
@@ -46,7 +47,7 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     """Adds the settings that suit the network, the game and the budget."""
     config = command.config
     learns_model = config.search.dynamics == "learned"
-    if layout := network_layout(config.network):
+    if layout := network_layout(config.network, GameLayout):
         command = layout.fit_training(command, spec, task)
     elif not isinstance(config.network, MLPConfig):
         command = command.choose(block("other_network"), "they suit a large network")
@@ -72,7 +73,7 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     if not follows_rule:
         return command
     command = _fit_ownership(command, spec)
-    squares = task.found.num_cells if task.found else 1
+    squares = task.found.num_cells if isinstance(task.found, GameLayout) else 1
     return fit_data_flow(fit_simulations(command), spec, _played_length(command, task), squares)
 
 

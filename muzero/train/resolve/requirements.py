@@ -8,7 +8,7 @@ from muzero.config.algorithms import ALGORITHMS, FEATURES
 from muzero.config.checks import action_values, layouts
 from muzero.config.legacy import FRAMES_SETTINGS, transition_of
 from muzero.config.schema import NETWORKS
-from muzero.layouts.base import Layout
+from muzero.layouts.base import BaseLayout, Layout, TrackedLayout
 from muzero.train.resolve.command import Command, as_text, given_settings, value_of
 
 Supported = Mapping[str, tuple[object, ...]]
@@ -82,17 +82,17 @@ CHANCE_CODES = Requirements(
 )
 
 
-def of_layout(layout: Layout, *, has_afterstates: bool = False) -> Requirements:
+def of_layout(layout: BaseLayout, *, has_afterstates: bool = False) -> Requirements:
     """Returns the requirements of `algorithm=muzero` with this layout."""
     backbone, encoder = ("custom", "auto") if layout.model is None else layout.model[1:3]
     always = dict(_off("muzero"))
     stated = {**_CHANGES, "network": ("mlp",) if backbone == "mlp" else ()}
-    stated["network.encoder"] = (encoder,) if layout.num_players == 1 else (encoder, "auto")
-    if layout.num_players == 1:
+    stated["network.encoder"] = (encoder, "auto")
+    if isinstance(layout, Layout):
         always |= {name: (value,) for name, value in layouts.SINGLE_PLAYER.items()}
-        stated |= _ONE_PLAYER
+        stated |= _ONE_PLAYER | {"network.encoder": (encoder,)}
         del stated["learner.imagination_weight"]  # which both algorithms read
-    if layout.env_setting or layout.model is None:
+    if isinstance(layout, TrackedLayout) or layout.model is None:
         always["search.dynamics"] = ("learned",)
     return Requirements(backbone, always, stated | (_AFTERSTATES if has_afterstates else {}))
 

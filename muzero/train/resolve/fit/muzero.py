@@ -11,7 +11,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.interface import DERIVED, saved_interface, saved_layout
 from muzero.envs.registry import describe_env, has_two_players, make_spec
 from muzero.envs.task.description import TaskDescription
-from muzero.layouts.base import Unsuitable
+from muzero.layouts.base import GameLayout, Unsuitable
 from muzero.layouts.registry import all_layouts, as_entry, network_layout
 from muzero.train.resolve import entities, games
 from muzero.train.resolve.command import Command, source_config
@@ -46,7 +46,7 @@ def fit(command: Command) -> Command:
     if _is_backgammon(command.composed.env):
         reason = "backgammon has no board to derive the mover's view from"
         command = command.coupled("view") or command.choose({"env.encoding": "mover_view"}, reason)
-    for each in all_layouts(2).values():
+    for each in all_layouts(GameLayout).values():
         command = each.fit_env(command)
 
     env = describe_env(command.before_presets.env)
@@ -134,7 +134,7 @@ def _fit_network(command: Command, task: TaskDescription, has_chance: bool) -> C
         Unsuitable: The game, or the network of `init_from`, does not allow such a prediction.
     """
     config = command.composed
-    if (named := command.named_layout) and named.num_players == 2:
+    if (named := command.named_layout) and issubclass(named, GameLayout):
         return named.fit(command, task)
     source = source_config(config)
     if source is not None and transition_of(source.network) != "changes":
@@ -162,7 +162,7 @@ def _source_has(source: Config | None, flag: str) -> bool:
 def _fit_history(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
     """Shows the network the last moves, if the game has passes or turns of several parts."""
     config = command.config
-    layout = network_layout(config.network)
+    layout = network_layout(config.network, GameLayout)
     reads_history = layout is not None and layout.reads_history
     takes_history = reads_history or transition_of(config.network) in ("latent", "codes")
     if not (command.may_stack_frames and takes_history):
