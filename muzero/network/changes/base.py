@@ -8,7 +8,7 @@ Shapes: `B` batch size, `A` actions, `*O` observation shape, `*S` state shape, `
 """
 
 from abc import abstractmethod
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 from torch import Tensor
@@ -107,12 +107,17 @@ class ChangesNetwork(MuZeroNetwork, Generic[PlayerT, ReadingT]):
 
     def recurrent_inference(self, latent: Tensor, action: Tensor) -> NetworkOutput:
         """Applies the transition, and evaluates the predicted states."""
+        return self._step_with(self.read, latent, action)
+
+    def _step_with(
+        self, read: Callable[[Tensor, PlayerT], ReadingT], latent: Tensor, action: Tensor
+    ) -> NetworkOutput:
         node = self.unpack(latent)
         with without_autocast(latent.device):  # the rules do not depend on the precision
             change = self.transition(node.state, node.player, action)
             outcome = self.transition.outcome(change, node.chance)
             state, player = self.after(node.state, outcome, node.player)
-        reading = self.read(state, player)
+        reading = read(state, player)
 
         # Nothing is trained on illegal actions. Roots need no such mask, because theirs is known.
         policy = reading.policy - ILLEGAL_PENALTY * (reading.legal < LEAST_LEGAL_LOGIT)

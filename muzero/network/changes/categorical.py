@@ -131,6 +131,18 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         reading = self.read(position, player)
         return reading.policy, reading.value
 
+    def read_values(self, position: Tensor, player: Tensor) -> Reading:
+        """Like `read`, but a subclass may return `[B, 0]` for the logits of the actions."""
+        return self.read(position, player)
+
+    def value_logits(self, observation: Tensor) -> Tensor:
+        """Returns the value logits `[B, S_v]` of observations."""
+        return self.read_values(*self.observe(observation)).value
+
+    def valued_step(self, latent: Tensor, action: Tensor) -> NetworkOutput:
+        """Like `recurrent_inference`, without valid policy logits."""
+        return self._step_with(self.read_values, latent, action)
+
     def unpack(self, latent: Tensor) -> Node[Tensor]:
         """Returns the positions and players."""
         return Node(latent[:, :-2].unflatten(1, self._shape), latent[:, -2].long())
