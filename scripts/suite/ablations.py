@@ -8,7 +8,7 @@ SCORE = scoring.logged("evaluation/score_mean")
 _RAIN = """
     env=gym env.id=suite.small_games:Rain-v0 env.num_stacked_frames=2 env.action_repeat=1
     env.reward_scale=1
-    network=efficientzero network.num_channels=16 network.num_blocks=1 network.stem=lean
+    network=resnet_atari network.num_channels=16 network.num_blocks=1 network.stem=lean
     network.downsample=8
     network.head_hidden_size=32 network.value_prefix_size=32 network.value_prefix_steps=3
     network.projection_size=64

@@ -62,7 +62,7 @@ def test_every_option_composes(number: int) -> None:
         chosen["search"] = "gumbel"  # chance codes do not support sampled actions
     if chosen["reanalyze"] == "sampled":
         chosen["runtime"] = "local"  # a fleet builds batches in a process without a network
-    if chosen["network"] in ("table", "sprites"):  # they are for one player, in this process
+    if chosen["network"] in ("grid", "table", "sprites"):  # for one player, in this process
         chosen |= {"env": "gym", "league": "off", "search": "gumbel"}
     config = compose([part for group, option in chosen.items() for part in choose(group, option)])
     assert isinstance(config, Config)
