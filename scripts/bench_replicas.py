@@ -41,18 +41,22 @@ def measure(
     builder = bench.make_builder(config)
     replay, learner = bench.filled_replay(builder), builder.learner()
     replicas = make_replicas(learner, config)
+    learn = learner.step if replicas is None else replicas.learn
     try:
         batch = replay.sample(config.learner.batch_size)
         for _ in range(2 * count):  # warm-up: each replica compiles and computes all metrics
-            replicas.learn(batch)
-            replicas.settle()
+            learn(batch)
+            if replicas is not None:
+                replicas.settle()
         first, start = learner.num_steps_done, time.perf_counter()
         while time.perf_counter() - start < seconds:
-            replicas.learn(replay.sample(config.learner.batch_size))
-        replicas.settle()
+            learn(replay.sample(config.learner.batch_size))
+        if replicas is not None:
+            replicas.settle()
         steps = (learner.num_steps_done - first) / (time.perf_counter() - start)
     finally:
-        replicas.close()
+        if replicas is not None:
+            replicas.close()
     return {
         "steps_per_second": round(steps, 2),
         "samples_per_second": round(steps * config.learner.batch_size),

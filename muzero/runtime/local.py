@@ -32,7 +32,7 @@ from muzero.runtime.periodic_evaluation.gatekeeping import (
 )
 from muzero.runtime.periodic_evaluation.outcomes import make_evaluation
 from muzero.runtime.reanalyze_process import ReanalyzeProcess
-from muzero.runtime.replicas import Finished, Replicas, make_replicas
+from muzero.runtime.replicas import Finished, make_replicas
 from muzero.runtime.report import Reporter
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
 from muzero.runtime.update_guard import UpdateGuard
@@ -100,10 +100,9 @@ class LocalRuntime(Runtime):
             self.reanalyze_process = ReanalyzeProcess(config, self._target_weights)
             held.callback(self.reanalyze_process.close)
         self.learner, self.replay = builder.learner(), builder.replay()
-        self.replicas: Replicas | None = None
+        self.replicas = make_replicas(self.learner, config)
         """Takes the steps that finish later: those of several learners, or of one on a GPU."""
-        if config.learner.replicas > 1 or self.learner.is_asynchronous:
-            self.replicas = make_replicas(self.learner, config)
+        if self.replicas is not None:
             held.callback(self.replicas.close)
         self._guard = UpdateGuard(self.learner)
         self.collector: LocalCollector | ProcessCollector = (

@@ -83,7 +83,7 @@ class ActorHost:
         ray.kill(self._actor)
 
 
-def replicate(learner: Learner, config: Config) -> Replicas:
+def replicate(learner: Learner, config: Config) -> Replicas | None:
     """Like `make_replicas`, with Ray actors instead of child processes."""
     assert isinstance(config.runtime, RayRuntimeConfig)
     has_gpu, is_local = learner.device.type == "cuda", config.runtime.address is None

@@ -64,7 +64,7 @@ class Training:
 
     Args:
         incarnation: Number of earlier starts of the learner. Each gets different random numbers.
-        replicate: Adds the replicas that `learner.replicas` specifies.
+        replicate: Adds the replicas that `learner.replicas` specifies; see `make_replicas`.
     """
 
     def __init__(
@@ -72,7 +72,7 @@ class Training:
         config: Config,
         incarnation: int,
         calls: LearnerCalls,
-        replicate: Callable[[Learner, Config], Replicas] = make_replicas,
+        replicate: Callable[[Learner, Config], Replicas | None] = make_replicas,
     ) -> None:
         assert isinstance(config.runtime, RayRuntimeConfig)
         builder = Builder.of(config)
@@ -134,22 +134,24 @@ class Training:
             TrainingDiverged: Too many consecutive steps had a non-finite loss.
         """
         learner = self._learner
+        replicas = self._replicas
         self._loader.note_version(self.version)
         self._publish(wait=True)
         try:
             while learner.num_steps_done < learner.last_step and not self._stop.is_set():
                 self._answer_snapshots()
-                if not self._replicas.wants_batch:
-                    self._learn(self._replicas.settle)
+                if replicas is not None and not replicas.wants_batch:
+                    self._learn(replicas.settle)
                 elif (ready := self._loader.next(self._is_interrupted)) is not None:
                     batch, inputs, shard = ready
-                    self._learn(partial(self._replicas.learn, batch, inputs, shard))
+                    self._learn(partial(self._update, batch, inputs, shard))
                 self._publish()
             self._send_priorities()
             self._publish(wait=True)
         finally:
             self._loader.close()
-            self._replicas.close()
+            if replicas is not None:
+                replicas.close()
             with self._lock:
                 self._has_ended = True
             self._answer_snapshots()
@@ -224,7 +226,13 @@ class Training:
         if self._augmenter is not None:
             with self._lock:  # all loader threads share its generator
                 batch = self._augmenter(batch)
-        return batch, self._replicas.prepare(batch)
+        return batch, (self._replicas or self._learner).prepare(batch)
+
+    def _update(self, batch: Batch, inputs: Any, shard: ShardAddress) -> list[Finished]:
+        """Returns the steps that have finished, which with replicas may be earlier ones."""
+        if self._replicas is not None:
+            return self._replicas.learn(batch, inputs, shard)
+        return [Finished(batch, self._learner.step(batch, inputs), shard)]
 
     def _learn(self, work: Callable[[], list[Finished]]) -> None:
         start = time.monotonic()
@@ -279,11 +287,11 @@ class Training:
                 return
             self._publishing.result()
         self._published_at = time.monotonic()
-        replicas = self._replicas.report()
+        metrics = {} if self._replicas is None else self._replicas.report()
         if self._config.reanalyze.searches_samples:
-            replicas["learner/discarded_batches"] = self._loader.num_discarded
+            metrics["learner/discarded_batches"] = self._loader.num_discarded
         with self._lock:
-            self._lasts |= replicas
+            self._lasts |= metrics
         weights = to_arrays(self._learner.acting_weights())
         self._publishing = self._publisher.submit(self._calls.publish, self.version, weights)
 

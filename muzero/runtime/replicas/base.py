@@ -1,5 +1,6 @@
-"""The runtime's interface to its learner, whether there is one replica or several."""
+"""The interface of learners whose steps may finish later: several replicas, or one on a GPU."""
 
+from abc import ABC, abstractmethod
 from typing import Any, NamedTuple
 
 from muzero.learner import Learner, LearnerReport
@@ -18,8 +19,8 @@ class Finished(NamedTuple):
     """The value that was passed to `learn`."""
 
 
-class Replicas:
-    """A single learner, and the base class for several.
+class Replicas(ABC):
+    """Takes batches, and returns their steps when they have finished.
 
     With several replicas, `learner` counts the steps of all, and its weights are the ones that act
     and are saved.
@@ -37,6 +38,7 @@ class Replicas:
         """Converts a batch to learner inputs ahead of `learn`; see `Learner.prepare`."""
         return self.learner.prepare(batch)
 
+    @abstractmethod
     def learn(
         self, batch: Batch, inputs: Inputs | None = None, origin: Any = None
     ) -> list[Finished]:
@@ -45,7 +47,6 @@ class Replicas:
         Raises:
             TrainingDiverged: As `Learner` does.
         """
-        return [Finished(batch, self.learner.step(batch, inputs), origin)]
 
     def settle(self) -> list[Finished]:
         """Waits for the steps in progress and returns them."""
@@ -55,7 +56,7 @@ class Replicas:
         """Returns the metrics of the replicas; empty for a single learner."""
         return {}
 
-    def close(self) -> None:
+    def close(self) -> None:  # noqa: B027  (optional)
         """Stops the processes of the other replicas."""
 
 

@@ -24,8 +24,10 @@ def make_replicas(
     make: Callable[[int, Config], ReplicaHost] | None = None,
     *,
     host: str = LOOPBACK,
-) -> Replicas:
+) -> Replicas | None:
     """Returns `learner` with the replicas of `learner.replicas`, which start as its copies.
+
+    The result is None for a single learner that is not asynchronous, whose `step` is simply called.
 
     Args:
         make: Starts the replica of a rank; training does not wait for it to be ready. None starts
@@ -37,7 +39,7 @@ def make_replicas(
     """
     count = config.learner.replicas
     if count == 1:
-        return Pipelined(learner) if learner.is_asynchronous else Replicas(learner)
+        return Pipelined(learner) if learner.is_asynchronous else None
     timeout = replica_timeout(config.runtime)
     devices = [] if make else replica_devices(learner.device, count)
 

@@ -31,7 +31,7 @@ class Case:
         self.calls = FleetCalls(ReplayShard(config, spec(), 0, 1, 0))
         fill_shard(self.calls.shards[0], 40)
 
-        def replicate(learner: Learner, config: Config) -> Replicas:
+        def replicate(learner: Learner, config: Config) -> Replicas | None:
             self.learner: Any = learner
             return make_replicas(learner, config)
 
