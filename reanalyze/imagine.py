@@ -16,6 +16,7 @@ from muzero.envs.task.loops import Keys
 from muzero.inference.entity_models import EntityModel, LearnedModel
 from muzero.inference.revisits import StateKeys
 from muzero.inference.root_batch import RootBatch
+from muzero.layouts.base import Layout
 from muzero.replay.imagined import Records, imagined_dtype
 from muzero.replay.storage import RootPositions
 from reanalyze.episodes import Episodes, LearnedEpisodes, Moves, SimulatedEpisodes
@@ -78,14 +79,13 @@ class Imagination:
     """
 
     def __init__(self, model: EntityModel, search: Search, config: ReanalyzeConfig) -> None:
-        assert model.spec.entities is not None
         self.model = model
         self.search = search
         self.episodes: Episodes = (
             LearnedEpisodes(model) if isinstance(model, LearnedModel) else SimulatedEpisodes(model)
         )
         self._config = config
-        self._entities = model.spec.entities
+        self._layout = Layout.of(model.spec)
         self._keys = StateKeys(model)
 
     def play(self, positions: RootPositions | Roots) -> Records:
@@ -124,7 +124,7 @@ class Imagination:
         node = edges.node[rows, action]
         self.episodes.advance(Moves(action, node, children[child], reached, has_ended))
         return _Step(
-            state=latent[:, : self._entities.size],
+            state=latent[:, : self._layout.size],
             legal=legal,
             logits=root.prior_logits,
             qvalues=qvalues,
@@ -167,7 +167,7 @@ class Imagination:
 
     def _targets(self, steps: list[_Step]) -> Records:
         size, num_actions = steps[0].legal.shape
-        records = np.zeros((len(steps), size), imagined_dtype(self._entities, num_actions))
+        records = np.zeros((len(steps), size), imagined_dtype(self._layout, num_actions))
         best = np.concatenate([step.qvalues.max(1) for step in steps])
         improvement = Improvement.of(self._config, best)
 

@@ -19,6 +19,7 @@ from mcts.base import ROOT_INDEX, BoolArray, FloatArray
 from muzero.config.replay import ReanalyzeConfig, TargetsConfig
 from muzero.envs.seats import masked_softmax
 from muzero.inference.entity_models import LearnedModel
+from muzero.layouts.base import Layout
 from muzero.network.base import LEAST_LEGAL_LOGIT
 from muzero.network.changes.scalar import stored_reading
 from muzero.replay.imagined import Records, imagined_dtype
@@ -51,8 +52,7 @@ def refresh_returns(
         search: For a model with learned states. It improves the Q-values of every position.
     """
     moves = positions.moves
-    entities = model.spec.entities
-    assert moves is not None and entities is not None
+    assert moves is not None
     size = model.batch_size if search is None else config.batch_size
     parts = [
         _evaluate(model, positions.observation[i : i + size], positions.legal[i : i + size], search)
@@ -72,7 +72,7 @@ def refresh_returns(
     returns = value_targets(stored, rows, targets.gamma, targets.td_steps, targets.td_lambda)
     regret = value[rows] - qvalues[rows, moves.action[rows]]
 
-    records = np.zeros(len(rows), imagined_dtype(entities, model.spec.num_actions))
+    records = np.zeros(len(rows), imagined_dtype(Layout.of(model.spec), model.spec.num_actions))
     records["state"] = state[rows]
     records["legal"] = legal[rows]
     records["policy"] = policy[rows]
@@ -91,7 +91,6 @@ def _evaluate(
     model: LearnedModel, observation: npt.NDArray[Any], legal: BoolArray, search: Search | None
 ) -> _Evaluated:
     """Evaluates as many observations `[n, *O]` as the model has trees, or fewer."""
-    assert model.spec.entities is not None
     model.roots(observation)
     rows = np.arange(len(observation))
     latent = model.read_nodes(rows, np.full_like(rows, ROOT_INDEX)).copy()
@@ -103,7 +102,7 @@ def _evaluate(
     threshold = reading.legal.amax(1, keepdim=True).clamp(max=LEAST_LEGAL_LOGIT)
     legal = np.where(legal.any(1, keepdims=True), legal, (reading.legal >= threshold).numpy())
     if search is None:
-        return _Evaluated(latent[:, : model.spec.entities.size], legal, logits, qvalues)
+        return _Evaluated(latent[:, : Layout.of(model.spec).size], legal, logits, qvalues)
 
     # The observations distinguish the leases that are searched with the same weights.
     rng = np.random.default_rng([model.version, zlib.crc32(observation[:8].tobytes())])

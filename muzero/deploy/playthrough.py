@@ -19,7 +19,6 @@ from muzero.envs.gym.frames import MASK
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.inference.rules import plant_roots
-from muzero.layouts.registry import tracked_layout
 
 NUM_POSITIONS = 48
 LONGEST_EPISODE = 24
@@ -56,7 +55,7 @@ def play_through(agent: Agent, env: Any, steps: Preprocessing) -> Playthrough:
     """Plays in the result of `agent.make_env` with `agent.choose`; the agent must not search."""
     agent.frames = frames = _RecordedFrames(agent.frames.num_stacked_frames)
     rng, num_frames = np.random.default_rng(0), steps.spec.num_stacked_frames
-    is_tracked = agent.env_config is not None and tracked_layout(agent.env_config) is not None
+    is_tracked = agent.env_config is not None and agent.env_config.tracker is not None
     inputs: list[Arrays] = []
     outputs: list[Arrays] = []
     observations, masks, legal = [], [], []

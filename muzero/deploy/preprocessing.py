@@ -17,7 +17,6 @@ from muzero.envs.gym.actions import GymActions
 from muzero.envs.gym.adapter import make_row
 from muzero.envs.gym.frames import ACTION_PATH, GymFrames, Leaf
 from muzero.envs.gym.spaces import compact, describe_space
-from muzero.layouts.registry import tracked_layout
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,15 +84,11 @@ class Preprocessing:
     def of(cls, config: EnvConfig, spec: EnvSpec, env: Any) -> "Preprocessing":
         """Returns the steps of an agent whose `make_env` returned `env`."""
         space = env.observation_space
-        if tracked_layout(config):  # tracking keeps state, so it cannot be a part of a model
+        if config.tracker:  # tracking keeps state, so it cannot be a part of a model
             space = spaces.Box(-np.inf, np.inf, spec.frame_shape, np.float32)
         if isinstance(config, GymConfig):
             steps = _of_gym(config, spec)
-            return (
-                replace(steps, blocks=(_unchanged(space, spec),))
-                if tracked_layout(config)
-                else steps
-            )
+            return replace(steps, blocks=(_unchanged(space, spec),)) if config.tracker else steps
         mirror = None
         if isinstance(config, OpenSpielConfig):
             from muzero.envs.open_spiel.games.features import (

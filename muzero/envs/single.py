@@ -19,7 +19,6 @@ from muzero.envs.rendering import AtariStage, Scene, ScreenStage, Stage
 from muzero.envs.single_seats import SeatEnv
 from muzero.envs.tracked import SCREEN
 from muzero.envs.whole_games import whole_games
-from muzero.layouts.registry import tracked_layout
 
 logger = logging.getLogger(__name__)
 
@@ -45,7 +44,7 @@ def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
         from muzero.envs.open_spiel.single import GameEnv  # OpenSpiel is imported only here
 
         return GameEnv(config)
-    if isinstance(config, AtariConfig) and tracked_layout(config):
+    if isinstance(config, AtariConfig) and config.tracker:
         stage = ScreenStage(config)
         return AtariGame(stage.spec, stage)
     if isinstance(config, AtariConfig):

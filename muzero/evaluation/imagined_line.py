@@ -12,7 +12,7 @@ import numpy.typing as npt
 from mcts.base import ROOT_INDEX, FloatArray, Selection
 from muzero.envs.rendering import Image
 from muzero.inference.local import LocalModel
-from muzero.layouts.base import TrackedLayout
+from muzero.layouts.base import Layout, TrackedLayout
 
 PAPER = 255
 GAP = 6
@@ -21,21 +21,20 @@ GAP = 6
 
 def imagining_model(model: object) -> LocalModel | None:
     """Returns a search model if it predicts the observed states of a single-player layout."""
-    if not isinstance(model, LocalModel) or model.spec.entities is None:
+    if not isinstance(model, LocalModel) or not isinstance(model.spec.state_layout, Layout):
         return None
     return None if model.has_learned_states else model
 
 
 def imagine_line(model: LocalModel, frame: npt.NDArray[Any], actions: Sequence[int]) -> FloatArray:
     """Returns the states `[1 + T, S]` of a line. It overwrites the root of the first tree."""
-    assert model.spec.entities is not None
     root = np.array([ROOT_INDEX], np.int32)
     model.roots(frame[None])
     latents = [model.read_nodes(root, root)]
     for action in actions:
         model.recurrent(Selection(root, root, np.array([action], np.int32), root))
         latents.append(model.read_nodes(root, root))
-    return np.concatenate(latents)[:, : model.spec.entities.size]
+    return np.concatenate(latents)[:, : Layout.of(model.spec).size]
 
 
 def with_prediction(
@@ -60,8 +59,7 @@ def draw_line(
         frames: The real frames `[*F]` before the first move and after each, as far as they exist.
         actions: `[T]`.
     """
-    layout = model.spec.entities
-    assert layout is not None
+    layout = Layout.of(model.spec)
     if layout.draw(imagine_line(model, frames[0], [])[0]) is None:
         return None
     real = [imagine_line(model, frame, [])[0] for frame in frames]

@@ -12,6 +12,7 @@ from muzero.envs.states import State
 from muzero.inference.base import NodeArray
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel
+from muzero.layouts.base import Layout
 
 if TYPE_CHECKING:
     from muzero.envs.gym.rules import GymRules
@@ -31,9 +32,8 @@ class EntityRulesModel(NetworkRulesModel):
     def read_nodes(self, rows: NodeArray, nodes: NodeArray) -> FloatArray:
         """Returns the states `[n, S]`, which are also the start of the learned model's latents."""
         spec = self.rules.spec
-        entities = spec.entities
-        assert entities is not None and self._stacks is not None
-        return entities.states(self._stacks[rows, nodes], spec.layout).astype(np.float32)
+        assert self._stacks is not None
+        return Layout.of(spec).states(self._stacks[rows, nodes], spec.layout).astype(np.float32)
 
     def state_at(self, row: int, node: int) -> State | None:
         """Returns the simulator state of a node, or None after the end of the episode."""

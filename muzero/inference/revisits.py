@@ -10,6 +10,7 @@ from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, Selection
 from muzero.envs.task.loops import MEMORY, NO_STATE, Keys
 from muzero.inference.base import NodeArray
 from muzero.inference.entity_models import EntityModel
+from muzero.layouts.base import Layout, binary_layout
 
 SMALLEST_VALUE = 0.1
 """Keeps the cost above 0 where the values are 0, in the units of training."""
@@ -21,10 +22,9 @@ class StateKeys:
     """Hashes the states in the latents of a `ScalarNetwork`."""
 
     def __init__(self, model: EntityModel) -> None:
-        assert model.spec.entities is not None
         self._model = model
         # Small enough that their sums are exact in float64.
-        size = model.spec.entities.size
+        size = Layout.of(model.spec).size
         self._factors = np.random.default_rng(0).integers(2**36, size=size) * 1.0
 
     def of(self, latents: FloatArray) -> Keys:
@@ -111,6 +111,6 @@ def make_revisit_cost(
     """
     if not cost or settings is None or not isinstance(model, EntityModel):
         return None
-    if model.spec.entities is None or not model.spec.entities.has_binary_states:
+    if binary_layout(model.spec.state_layout) is None:
         return None
     return RevisitCost(model, cost, settings.num_simulations + 1, idle_reward)

@@ -13,6 +13,7 @@ from mcts.graph import GraphSettings, Successors
 from mcts.graph.storage import States
 from muzero.config.graph import GraphConfig
 from muzero.inference.entity_models import LearnedModel
+from muzero.layouts.base import binary_layout
 from muzero.network.base import ILLEGAL_PENALTY
 from muzero.network.changes.scalar import unread_latents
 
@@ -37,8 +38,8 @@ class PackedModel:
     def __init__(
         self, model: LearnedModel, idle_reward: float | None, config: GraphConfig | None = None
     ) -> None:
-        layout = model.spec.entities
-        if layout is None or not layout.has_binary_states:
+        layout = binary_layout(model.spec.state_layout)
+        if layout is None:
             raise ValueError(
                 "a graph search needs a layout with binary states; set graph_simulations to 0"
             )

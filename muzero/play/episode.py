@@ -11,6 +11,7 @@ from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.acting import Memory
 from muzero.evaluation.play_search import MAX_SIMULATIONS
+from muzero.layouts.base import Layout
 from muzero.metrics.png import png_url
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import AgentInput, Analyst
@@ -188,8 +189,8 @@ class Episode(Versioned):
         self._stack.reset_rows(np.ones(1, np.bool_), self.scene.frame[None])
         self.analysis, self.actions, self.values = None, [], []
         self.scores = [0.0] * len(self.scores)
-        layout = self.analyst.builder.spec.entities
-        self._frames = [self.scene.frame.copy()] if layout else []
+        layout = self.analyst.builder.spec.state_layout
+        self._frames = [self.scene.frame.copy()] if isinstance(layout, Layout) else []
         self._imagined = None
 
     def _imagine(self, analysis: Analysis) -> str | None:

@@ -18,11 +18,11 @@ BATCHES_KEPT = 80
 """The pool holds the positions of this many batches. Older targets come from older weights."""
 
 
-def imagined_dtype(entities: Layout, num_actions: int) -> np.dtype[np.void]:
+def imagined_dtype(layout: Layout, num_actions: int) -> np.dtype[np.void]:
     """Returns the record of one position: its state, legal actions and targets."""
     return np.dtype(
         [
-            ("state", np.bool_ if entities.has_binary_states else np.float32, (entities.size,)),
+            ("state", np.bool_ if layout.has_binary_states else np.float32, (layout.size,)),
             ("legal", np.bool_, (num_actions,)),
             ("policy", np.float32, (num_actions,)),
             ("value", np.float32),

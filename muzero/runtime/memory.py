@@ -13,6 +13,7 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.host.machine import available_memory, usable_cores
+from muzero.layouts.base import Layout
 from muzero.network.base import MuZeroNetwork
 from muzero.network.changes.base import ChangesNetwork
 from muzero.replay.imagined import BATCHES_KEPT, imagined_dtype
@@ -177,10 +178,10 @@ def replay_bytes(builder: Builder) -> int:
 def _replay_bytes(config: Config, spec: EnvSpec) -> int:
     capacity = config.replay.capacity
     size = capacity * (bytes_per_row(spec, config.replay.max_policy_actions) + 1)
-    if config.reanalyze.imagines and spec.entities is not None:
+    if config.reanalyze.imagines and isinstance(spec.state_layout, Layout):
         positions = BATCHES_KEPT * config.learner.batch_size * config.reanalyze.imagined_per_sample
         shards = getattr(config.runtime, "num_replay_shards", 1)
-        size += shards * positions * imagined_dtype(spec.entities, spec.num_actions).itemsize
+        size += shards * positions * imagined_dtype(spec.state_layout, spec.num_actions).itemsize
     return size + bytes_for(capacity)
 
 

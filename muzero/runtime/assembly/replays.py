@@ -4,6 +4,7 @@ import numpy as np
 
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
+from muzero.layouts.base import Layout
 from muzero.replay.buffer import ReplayBuffer
 from muzero.replay.imagined import ImaginedPool, imagined_dtype
 
@@ -24,8 +25,7 @@ def make_replay(
     """
     pool = None
     if config.reanalyze.imagines:
-        assert spec.entities is not None
-        dtype = imagined_dtype(spec.entities, spec.num_actions)
+        dtype = imagined_dtype(Layout.of(spec), spec.num_actions)
         min_trust = config.reanalyze.min_trust if config.search.dynamics == "learned" else None
         per_sample = config.reanalyze.imagined_per_sample
         pool = ImaginedPool(

@@ -18,7 +18,6 @@ from muzero.envs.registry import make_env, make_screens
 from muzero.envs.states import State
 from muzero.envs.whole_batches import simulator_size, whole_batch
 from muzero.evaluation.episodes import evaluate_episodes
-from muzero.layouts.registry import tracked_layout
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import limited_env
 
@@ -39,7 +38,7 @@ def constant_score(builder: Builder) -> dict[str, float]:
     size = simulator_size(config, spec)
     episodes = min(max(builder.config.evaluation.games, 2), MAX_EPISODES)
     candidates = _candidates(spec)
-    make = make_screens if tracked_layout(config) else make_env
+    make = make_screens if config.tracker else make_env
     with closing(make(config, whole_batch(1, size))) as env:
 
         def play(action: ActionArray, count: int, seed: int) -> dict[str, Any]:
