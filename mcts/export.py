@@ -3,16 +3,14 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-import numpy as np
-
 from mcts.base import ROOT_INDEX
-from mcts.tree import Tree
+from mcts.recorded_tree import AnyTree
 
 ActionNames = Sequence[str] | Callable[[int], str] | None
 CHANCE = "chance"
 
 
-def to_dict(tree: Tree, row: int = 0, *, max_depth: int | None = None) -> dict[str, Any]:
+def to_dict(tree: AnyTree, row: int = 0, *, max_depth: int | None = None) -> dict[str, Any]:
     """Return the tree of one row as nested, JSON-serializable dictionaries.
 
     Each node has `node`, `visits`, `value` (the mean, for the player to move), `network_value` and
@@ -24,10 +22,10 @@ def to_dict(tree: Tree, row: int = 0, *, max_depth: int | None = None) -> dict[s
     parents, actions, depths = tree.parents[row], tree.actions[row], tree.depths[row]
     visits, values, raw_values = tree.visits[row], tree.values[row], tree.raw_values[row]
     rewards, discounts = tree.rewards[row], tree.discounts[row]
-    priors, q = tree.priors[row], tree.child_q[row]
+    priors, q = tree.edge_priors[row], tree.edge_q[row]
     records: dict[int, dict[str, Any]] = {}
     children: list[tuple[int, dict[str, Any]]] = []
-    for node in range(tree.num_nodes):
+    for node in range(len(parents)):
         parent, action = int(parents[node]), int(actions[node])
         is_root = node == ROOT_INDEX
         if not is_root and (parent < 0 or (max_depth is not None and depths[node] > max_depth)):
@@ -37,10 +35,10 @@ def to_dict(tree: Tree, row: int = 0, *, max_depth: int | None = None) -> dict[s
             record["kind"] = CHANCE if depths[node] % 2 == 1 else "decision"
         if not is_root:
             record["action"] = action
-            record["prior"] = float(priors[parent, action])
+            record["prior"] = float(priors[node])
             record["reward"] = float(rewards[node])
             record["discount"] = float(discounts[node])
-            record["q"] = float(q[parent, action])
+            record["q"] = float(q[node])
         record["visits"] = int(visits[node])
         record["value"] = float(values[node])
         record["network_value"] = float(raw_values[node])
@@ -55,24 +53,21 @@ def to_dict(tree: Tree, row: int = 0, *, max_depth: int | None = None) -> dict[s
     return records[ROOT_INDEX]
 
 
-def principal_variation(tree: Tree, row: int = 0) -> list[int]:
+def principal_variation(tree: AnyTree, row: int = 0) -> list[int]:
     """Return the actions along the most visited path from the root of one row.
 
     Ties go to the higher Q-value. With chance nodes, actions and outcomes alternate.
     """
-    child_index, child_visits = tree.child_index[row], tree.child_visits[row]
-    child_q = tree.child_q[row]
-    node = ROOT_INDEX
+    record = to_dict(tree, row)
     actions: list[int] = []
-    while child_visits[node].any():
-        order = np.lexsort((-child_q[node], -child_visits[node]))
-        actions.append(int(order[0]))
-        node = int(child_index[node, order[0]])
+    while record["children"]:
+        record = max(record["children"], key=lambda child: (child["visits"], child["q"]))
+        actions.append(record["action"])
     return actions
 
 
 def to_text(
-    tree: Tree,
+    tree: AnyTree,
     row: int = 0,
     *,
     max_depth: int | None = 3,
@@ -92,7 +87,7 @@ def to_text(
 
 
 def to_dot(
-    tree: Tree,
+    tree: AnyTree,
     row: int = 0,
     *,
     max_depth: int | None = 3,

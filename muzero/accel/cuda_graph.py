@@ -182,6 +182,11 @@ class GraphEvaluator:
         self._stream = torch.cuda.Stream(device) if device.type == "cuda" else None
         self._pool = torch.cuda.graph_pool_handle() if device.type == "cuda" else None
 
+    @property
+    def modules(self) -> Capturable:
+        """The evaluator whose steps it captures."""
+        return self._modules
+
     def for_another_slab(self) -> "GraphEvaluator":
         """Return an evaluator with the same weights, and graphs of its own."""
         size = self._sizes[-1]

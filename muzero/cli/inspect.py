@@ -277,10 +277,10 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     player = agent_player(builder, agent)
     actor = builder.analysing_actor(agent.model, agent.settings.num_simulations)
     decision = actor.decide(player.observations([state]), player.legal([state]), [state])
-    assert actor.search is not None
+    assert decision.searched is not None and decision.searched.tree is not None
     # Deeper moves come from the model and may be illegal, so only root actions are named.
     names = {action: state.action_to_string(action) for action in state.legal_actions()}
-    tree = actor.search.tree
+    tree = decision.searched.tree
     depth = arguments.depth
 
     def name(action: int) -> str:

@@ -14,6 +14,7 @@ from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, FloatArray
 
 State = Any
 """A simulator state, such as a `pyspiel.State`."""
+IndexArray = npt.NDArray[np.intp]
 STATE = "muzero/state"
 """The entry of a Gymnasium `info` that holds the state to search from."""
 AFTERSTATE = "muzero/afterstate"
@@ -87,6 +88,27 @@ class Afterstates(NamedTuple):
     """`[n]` where the move ended the game before any chance event, if the simulator can tell."""
 
 
+class Draws(NamedTuple):
+    """The samples of chance that all moves of a position share, so that luck favours none."""
+
+    count: int
+    key: int
+    """Selects the samples. It is unrelated to the chance of the real game."""
+
+
+class Successors(NamedTuple):
+    """The `k` results of the moves of `n` positions. Those of one move are adjacent."""
+
+    moves: Moves
+    """With `frames`."""
+    move: IndexArray
+    """`[k]` index of the move, among those of all positions."""
+    weight: FloatArray
+    """`[k]` probability or frequency of the result, given the move."""
+    is_sampled: BoolArray
+    """`[n]` whether a position's results may be only some of those that are possible."""
+
+
 class GameRules(Protocol):
     """Simulator of a game, operating on states that the caller owns."""
 
@@ -104,6 +126,15 @@ class GameRules(Protocol):
         """Plays the legal `actions[n]` from `states[n]`, without modifying the states.
 
         Chance outcomes are sampled with a seed that depends on the state.
+        """
+        ...
+
+    def successors(
+        self, states: Sequence[State], actions: Sequence[list[int]], draws: Sequence[Draws]
+    ) -> Successors:
+        """Plays all legal `actions[n]` of each state, without modifying it.
+
+        With one draw, each move has one result.
         """
         ...
 

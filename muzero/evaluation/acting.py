@@ -13,14 +13,16 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from mcts import Model, Search, Tree
+from mcts import Model, Search
 from mcts.base import BoolArray, FloatArray, RootOutput, SearchOutput
+from mcts.recorded_tree import AnyTree
 from muzero.envs.actions import ActionArray, ActionSpec
 from muzero.envs.states import State
 from muzero.envs.task.loops import NO_STATE, Keys
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.play_search import Line, PlaySearch
 from muzero.evaluation.repeats import move_keys, with_moves, with_repeat_cost
+from muzero.inference.deepening import Deepening
 from muzero.inference.local import LocalModel
 from muzero.inference.revisits import make_revisit_cost, no_memories
 from muzero.inference.root_batch import RootBatch
@@ -67,7 +69,7 @@ class Searched(NamedTuple):
     legal: BoolArray
     """`[B, A]` of the search's candidates."""
     output: SearchOutput | None
-    tree: Tree | None
+    tree: AnyTree | None
     """Both are None if there is no search. The next search overwrites the tree."""
     proof: tuple[float, int] | None = None
     """See `LeafSearch.proof`."""
@@ -119,6 +121,8 @@ class Actor:
         self.noise = noise
         self.planner: Planner | None = None
         self.play_search: PlaySearch | None = None
+        self.deepening: Deepening | None = None
+        """Replaces the tree search, if it is set."""
         self.choose_directly: Callable[[FloatArray, BoolArray], ActionArray] = actions.most_likely
         self.effort = Effort()
         settings = None if search is None else search.settings
@@ -202,6 +206,15 @@ class Actor:
             self._count(output)
             search = self.play_search.search
             searched = Searched(root, legal, output, search.tree, search.proof())
+            return Decision(output.best_action, output.value, searched, visited)
+
+        if self.deepening is not None and self.search is not None:
+            noise = self.noise.draw(self.search.settings, legal)
+            # A learned model has room only for its usual number of simulations.
+            most = single.num_simulations if single and self.deepening.is_exact else None
+            root, output, tree = self.deepening.run(observation, legal, states, noise, most, is_due)
+            self._count(output)
+            searched = Searched(root, legal, output, tree)
             return Decision(output.best_action, output.value, searched, visited)
 
         is_open = np.ones(len(legal), np.bool_)

@@ -352,10 +352,13 @@ class Agent:
         if self.actor.search is None:
             raise ValueError("an agent that plays without a search has no search policy")
         seen, legal = self._read(observation, legal, states, None)
-        root = plant_roots(self.model, seen.observation, seen.states, legal)
+        if self.actor.deepening is not None:
+            root, output, _ = self.actor.deepening.run(seen.observation, legal, seen.states)
+        else:
+            root = plant_roots(self.model, seen.observation, seen.states, legal)
+            output = run(self.actor.search, self.model, root, legal)
         network = seen.numbering.columns(masked_softmax(root.prior_logits, legal), seen.to_play)
-        searched = run(self.actor.search, self.model, root, legal).policy
-        return network, seen.numbering.columns(searched, seen.to_play)
+        return network, seen.numbering.columns(output.policy, seen.to_play)
 
     def _read(
         self,

@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
-from mcts.tree import Tree
+from mcts.recorded_tree import AnyTree
 from muzero.envs.actions import ActionArray
 from muzero.envs.numbering import Numbering
 from muzero.metrics.formatting import format_score
@@ -54,7 +54,7 @@ class SavedTree:
     @classmethod
     def of(
         cls,
-        tree: Tree,
+        tree: AnyTree,
         row: int = 0,
         *,
         first_action: int = 0,

@@ -6,6 +6,7 @@
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
+from typing import cast
 
 import numpy as np
 import torch
@@ -15,6 +16,7 @@ from muzero.accel.interface import Answer, Evaluator, FloatArray, Rows
 from muzero.inference.masks import root_output
 from muzero.network.base import Edge, MuZeroNetwork, NetworkOutput
 from muzero.network.chance import StochasticNetwork
+from muzero.network.changes.categorical import CategoricalNetwork
 from muzero.network.folding import folded, load_folded, unfolded
 
 __all__ = ["Evaluator", "ModuleEvaluator", "Rows", "StochasticEvaluator"]
@@ -75,6 +77,24 @@ class ModuleEvaluator:
             output = root_output(self._network, observation)
         value = self._network.value_support.decode(output.value_logits)
         return self._to_memory(output.latent), output.policy_logits, value
+
+    @torch.inference_mode()
+    def values(self, observation: Tensor) -> FloatArray:
+        """Return the values `[n]` of a `CategoricalNetwork`, which can skip its policy."""
+        network = cast("CategoricalNetwork", self._network)
+        with self._autocast():
+            logits = network.value_logits(observation)
+        return _to_array(network.value_support.decode(logits))
+
+    @torch.inference_mode()
+    def move_values(self, slab: Tensor, source: Tensor, action: Tensor) -> FloatArray:
+        """Like `values`, for steps. Returns `[3, n]`: rewards, discounts for gamma = 1, values."""
+        network = cast("CategoricalNetwork", self._network)
+        latent = self._from_memory(slab, source)
+        with self._autocast():
+            output = network.valued_step(latent, action)
+        edge = network.decode(latent, output)
+        return _to_array(torch.stack([edge.reward.float(), edge.discount, edge.value]))
 
     @torch.inference_mode()
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:

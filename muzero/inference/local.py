@@ -6,7 +6,7 @@ Shapes: `B` batch size, `*O` observation shape.
 import logging
 from collections.abc import Mapping
 from copy import copy
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import numpy.typing as npt
@@ -26,6 +26,7 @@ from muzero.inference.kernel_check import can_fold
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
+from muzero.network.changes.categorical import CategoricalNetwork
 from muzero.network.changes.learned_states import LearnedStateNetwork
 from muzero.network.changes.scalar import ScalarNetwork, trust_of
 
@@ -33,6 +34,8 @@ _logger = logging.getLogger(__name__)
 
 MAX_CPU_PARAMETERS = 1_000_000
 """Size of the largest MLP that `search.device=auto` keeps on the CPU."""
+MOST_VALUED = 4096
+"""Positions in one call for values, which limits its memory."""
 
 
 class LocalModel(NetworkModel):
@@ -92,6 +95,10 @@ class LocalModel(NetworkModel):
             num_threads=num_threads,
         )
         """Backend that runs the network."""
+        modules = getattr(self.evaluator, "modules", self.evaluator)
+        # Compiled kernels have buffers for `batch_size` positions, and always compute the policy.
+        skips_policy = type(modules) is ModuleEvaluator and isinstance(network, CategoricalNetwork)
+        self._value_modules = cast("ModuleEvaluator", modules) if skips_policy else None
         self.slab = self._new_slab(batch_size)
         """Latent cache in the evaluator's format. Tree `b` starts at index `b * num_nodes`."""
         self._first_node = np.arange(batch_size, dtype=np.int64) * num_nodes
@@ -145,6 +152,43 @@ class LocalModel(NetworkModel):
         rows = self._rows_of(len(selection.action))
         rows.fill(selection, self.num_nodes)
         return self._output(self.evaluator.recurrent(self.slab, rows))
+
+    def values(self, observation: npt.NDArray[Any]) -> FloatArray:
+        """Return values `[B]` for any number of observations `[B, *O]`. Trees are unchanged."""
+        self._check(observation)
+        modules = self._value_modules
+        size = self.batch_size if modules is None else MOST_VALUED
+        value = np.empty(len(observation), np.float32)
+        for first in range(0, len(observation), size):
+            chunk = observation[first : first + size]
+            value[first : first + size] = (
+                modules.values(self._to_device(chunk)) if modules else self._predict(chunk)[1]
+            )
+        return value
+
+    def move_values(self, rows: NodeArray, parents: NodeArray, actions: NodeArray) -> FloatArray:
+        """Return `[3, n]`: the rewards, signed discounts and next values of any number of edges.
+
+        The next latents are not kept. The last node of each tree may be overwritten.
+        """
+        modules = self._value_modules
+        size = len(self._first_node) if modules is None else MOST_VALUED
+        found = np.empty((3, len(actions)), np.float32)
+        for first in range(0, len(actions), size):
+            chunk = slice(first, first + size)
+            if modules is not None:
+                source = self._cache_indices(rows[chunk], parents[chunk])
+                action = self._to_device(actions[chunk].astype(np.int64))
+                found[:, chunk] = modules.move_values(self.slab, source, action)
+                continue
+            places = self._rows_of(len(actions[chunk]))
+            places.source[:] = self._first_node[rows[chunk]] + parents[chunk]
+            places.target[:] = self._first_node[: len(places.target)] + self.num_nodes - 1
+            places.action[:] = actions[chunk]
+            answer = self.evaluator.recurrent(self.slab, places)
+            found[:, chunk] = answer.reward, answer.discount, answer.value
+        found[1] *= self.discount
+        return found
 
     def _output(self, answer: Answer) -> ModelOutput:
         assert answer.reward is not None and answer.discount is not None

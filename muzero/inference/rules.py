@@ -28,6 +28,11 @@ from muzero.inference.masks import with_mask
 from muzero.inference.pair import ModelPair
 from muzero.inference.valuation import NetworkValuation, Valuation
 
+NO_STATES = (
+    "search.dynamics=rules needs the game states of the positions, but none were given; "
+    "pass `states` to act, or `env` to choose, or set search.dynamics=learned"
+)
+
 
 class RulesModel:
     """Search model that steps real game states and gets logits and values from `valuation`.
@@ -315,10 +320,7 @@ def plant_roots(
     if not isinstance(model, RulesModel):
         return model.roots(model_input(model, observation, legal))
     if states is None:
-        raise ValueError(
-            "search.dynamics=rules needs the game states of the positions, but none were given; "
-            "pass `states` to act, or `env` to choose, or set search.dynamics=learned"
-        )
+        raise ValueError(NO_STATES)
     return model.roots(states, observation)
 
 

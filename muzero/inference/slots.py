@@ -18,11 +18,11 @@ from mcts.base import (
     Selection,
 )
 from mcts.counter_random import draw_keys
+from mcts.recorded_tree import AnyTree
 from mcts.sampled import ActionModel, SampledModel, SampledRoots
 from mcts.sampled_box import SquashedGaussianSampler
 from mcts.sampled_categories import CategoricalSampler, FactoredSampler
 from mcts.sampling import ActionSampler
-from mcts.tree import Tree
 from muzero.envs.actions import ActionArray, ActionSpec
 
 _WIDE_TEMPERATURE = 2.0
@@ -56,7 +56,7 @@ class Slots:
         """Like `actions`, for any number of candidates of the first root."""
         return slots
 
-    def rows_of(self, tree: Tree) -> ActionArray | None:
+    def rows_of(self, tree: AnyTree) -> ActionArray | None:
         """Returns the `[N, D]` actions that lead to the first tree's nodes; None if discrete."""
         return None
 
@@ -142,7 +142,7 @@ class SampledActions(Slots):
         actions: ActionArray = self.model.actions[0, ROOT_INDEX, slots]
         return actions
 
-    def rows_of(self, tree: Tree) -> ActionArray | None:
+    def rows_of(self, tree: AnyTree) -> ActionArray | None:
         """Returns the `[N, D]` actions that lead to the first tree's nodes; None if discrete."""
         if not self._spec.is_row:
             return None

@@ -31,6 +31,7 @@ from muzero.envs.task.loops import NO_STATE
 from muzero.inference import root_values
 from muzero.inference.entity_models import LearnedModel
 from muzero.inference.local import LocalModel
+from muzero.inference.lookahead import Lookahead
 from muzero.inference.model_free import ModelFreeEdges
 from muzero.inference.pair import ModelPair
 from muzero.inference.revisits import make_revisit_cost, no_memories
@@ -104,7 +105,8 @@ class MoveSearcher:
     whose result is ignored.
 
     Args:
-        search: Must support `B` games and use `settings`. A `SearchPair` needs a `ModelPair`.
+        search: Must support `B` games and use `settings`. A `SearchPair` needs a `ModelPair`. A
+            `Lookahead` replaces the tree.
         root_value: `mean`, `policy` or `best`; see `SearchConfig.root_value`.
         make_slots: Given the model, builds the mapping from search candidates to actions. A
             `SearchPair` always searches all actions.
@@ -115,7 +117,7 @@ class MoveSearcher:
     def __init__(
         self,
         model: SearchModel | ModelPair,
-        search: Search | SearchPair,
+        search: Search | SearchPair | Lookahead,
         settings: SearchSettings,
         config: SelfPlayConfig,
         *,
@@ -183,6 +185,9 @@ class MoveSearcher:
         if len(batch) < len(legal):
             observation, legal = observation[batch], legal[batch]
         self._count_roots(len(batch))
+        if isinstance(self.search, Lookahead):
+            states = states_of(batch)
+            return self._look_ahead(self.search, observation, legal, states, rng, num_simulations)
         root = plant_roots(self.model, observation, states_of(batch), legal)
         if self._revisits is not None:
             self._memories[batch] = self._revisits.begin(self._memories[batch], root.value)
@@ -219,6 +224,33 @@ class MoveSearcher:
             output.num_simulations,
         )
 
+    def _look_ahead(
+        self,
+        lookahead: Lookahead,
+        observation: npt.NDArray[Any],
+        legal: BoolArray,
+        states: list[State] | None,
+        rng: np.random.Generator,
+        num_simulations: int,
+    ) -> Decision:
+        is_full, options = self._caps(np.ones(len(legal), np.bool_), num_simulations, rng)
+        looked = lookahead.run(
+            observation,
+            legal,
+            states,
+            rng,
+            num_simulations=options.get("num_simulations", num_simulations),
+            explores=is_full,
+            root_value=self._root_value,
+        )
+        self._counted[0].note(looked.num_results)
+        self.num_simulations_made = int(looked.num_moves.sum())
+        policy = looked.policy if is_full.all() else looked.policy * is_full[:, None]
+        depth = np.ones(len(legal), np.float32)
+        return Decision(
+            looked.action, policy, looked.policy, is_full, looked.value, depth, looked.num_moves
+        )
+
     def follow(self, action: npt.NDArray[np.integer], goes_on: BoolArray) -> None:
         """Keeps the subtrees below the played `action` `[B]` where `goes_on` `[B]` is set.
 
@@ -228,6 +260,7 @@ class MoveSearcher:
             self._memories[np.flatnonzero(~goes_on)] = NO_STATE
         if not self._reuses:
             return
+        assert not isinstance(self.search, Lookahead)
         kept = self.search.keep_subtrees(np.where(goes_on, action, NO_TREE).astype(np.int32))
         self.model.move_nodes(kept.source, kept.num_nodes)
         self._keeps_trees = True
@@ -247,6 +280,7 @@ class MoveSearcher:
         memories = {} if self._revisits is None else {"visited_states": self._memories.copy()}
         if not self._keeps_trees:
             return memories, None
+        assert not isinstance(self.search, Lookahead)
         arrays = self.search.kept_state()
         if not isinstance(self.model, RulesModel):
             arrays["latents"] = self.model.latents(arrays["num_nodes"])
@@ -273,6 +307,7 @@ class MoveSearcher:
             for name, array in arrays.items()
             if name.startswith(_PREFIX)
         }
+        assert not isinstance(self.search, Lookahead)
         self.search.restore_kept(trees)
         num_nodes = trees["num_nodes"]
         if not isinstance(self.model, RulesModel):
@@ -295,6 +330,7 @@ class MoveSearcher:
         if isinstance(self.search, SearchPair):
             first, second = self._counted
             return run_pipelined(self.search.halves, (first, second), root, legal, noise, **options)
+        assert isinstance(self.search, Search)
         model = self._slots.model
         if isinstance(self.model, LocalModel) and self._batches_roots:
             model = RootBatch(self.model, self._settings, root, legal, noise)

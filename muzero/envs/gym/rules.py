@@ -6,6 +6,7 @@ Shapes: `n` states, `A` actions, `C` chance outcomes, `*F` shape of one frame.
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import chain
 from typing import Any, NamedTuple
 
 import gymnasium
@@ -19,7 +20,7 @@ from muzero.envs.gym.copies import derived_key, make_copier
 from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.game import GymPosition
 from muzero.envs.gym.wrappers import AnyEnv, Info
-from muzero.envs.states import STATE, Afterstates, Moves, RunningEnv
+from muzero.envs.states import STATE, Afterstates, Draws, Moves, RunningEnv, Successors
 
 StepResult = tuple[npt.NDArray[Any], float, bool, bool, Info]
 """What `Row.step` returns."""
@@ -160,9 +161,34 @@ class GymRules:
         pairs = zip(states, actions, strict=True)
         return _moves([self.step(state, each, derived_key(state.key, 0)) for state, each in pairs])
 
+    def successors(
+        self, states: Sequence[GymState], actions: Sequence[list[int]], draws: Sequence[Draws]
+    ) -> Successors:
+        """Plays all legal `actions[n]` of each state, once for each of its draws."""
+        samples = [
+            self._sample(state, action, drawn)
+            for state, own, drawn in zip(map(self.copy, states), actions, draws, strict=True)
+            for action in own
+        ]
+        outcomes, weights = zip(*chain.from_iterable(samples), strict=True)
+        moves = _moves(outcomes)
+        frames = self.frames([state for state in moves.states if state is not None])
+        return Successors(
+            moves._replace(frames=frames.reshape(-1, *self.spec.frame_shape)),
+            np.repeat(np.arange(len(samples)), [len(each) for each in samples]),
+            np.array(weights),
+            np.ones(len(states), np.bool_),
+        )
+
     def act(self, states: Sequence[GymState], actions: Sequence[int]) -> Afterstates:
         """Samples the outcomes of the legal `actions[n]` from `states[n]`."""
-        return Afterstates([self._sample(*pair) for pair in zip(states, actions, strict=True)])
+        pairs = zip(states, actions, strict=True)
+        return Afterstates(
+            [
+                self._sample(state, each, Draws(self.num_outcomes, state.key))
+                for state, each in pairs
+            ]
+        )
 
     def probabilities(self, afterstates: Sequence[Samples]) -> FloatArray:
         """Returns the `[n, C]` frequencies of the sampled outcomes."""
@@ -194,12 +220,14 @@ class GymRules:
             f"({type(error).__name__}: {error}); {COPY_ADVICE}"
         )
 
-    def _sample(self, state: GymState, action: int) -> Samples:
+    def _sample(self, state: GymState, action: int, draws: Draws) -> Samples:
+        if draws.count == 1:
+            return [(self.step(state, action, derived_key(draws.key, 0)), 1.0)]
         distinct: dict[tuple[Any, ...], list[Outcome]] = {}
-        for sample in range(self.num_outcomes):
-            outcome = self.step(state, action, derived_key(state.key, sample))
+        for sample in range(draws.count):
+            outcome = self.step(state, action, derived_key(draws.key, sample))
             distinct.setdefault(outcome.appearance, []).append(outcome)
-        return [(same[0], len(same) / self.num_outcomes) for same in distinct.values()]
+        return [(same[0], len(same) / draws.count) for same in distinct.values()]
 
 
 COPY_ADVICE = (

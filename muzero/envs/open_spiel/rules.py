@@ -12,10 +12,11 @@ import pyspiel
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray
+from muzero.envs.open_spiel.chance import SharedChance
 from muzero.envs.open_spiel.frames import OpenSpielFrames
 from muzero.envs.open_spiel.loading import load_game, sample_chance
 from muzero.envs.open_spiel.returns import returns_of
-from muzero.envs.states import Afterstates, Moves
+from muzero.envs.states import Afterstates, Draws, Moves, Successors
 
 
 class _Afterstate(NamedTuple):
@@ -62,6 +63,50 @@ class OpenSpielRules:
             for after in afterstates:
                 _finish_chance(after.state)
         return self._moves(afterstates)
+
+    def successors(
+        self, states: Sequence[pyspiel.State], actions: Sequence[list[int]], draws: Sequence[Draws]
+    ) -> Successors:
+        """Plays all legal `actions[n]` of each state; see `SharedChance` for the outcomes."""
+        children: list[pyspiel.State] = []
+        weights: list[float] = []
+        counts: list[int] = []
+        movers = [state.current_player() for state in states]
+        ends, is_sampled = [], []
+        for state, mover, own, drawn in zip(states, movers, actions, draws, strict=True):
+            if self._frames.numbering.mirror is not None:
+                own = self._frames.numbering.actions(own, mover).tolist()
+            chance = SharedChance(drawn)
+            if self.num_outcomes == 0:
+                children += map(state.child, own)
+                weights += [1.0] * len(own)
+                counts += [1] * len(own)
+            else:
+                counts += [chance.resolve(state.child(each), children, weights) for each in own]
+            ends.append(len(children))
+            is_sampled.append(chance.has_sampled)
+
+        parent = np.repeat(np.arange(len(states)), np.diff(ends, prepend=0))
+        following = np.array([child.current_player() for child in children], np.int32)
+        is_over = following < 0
+        reward = np.zeros(len(children), np.float32)
+        for index in np.flatnonzero(is_over | (not self._rewards_at_end)).tolist():
+            state, mover = states[parent[index]], movers[parent[index]]
+            before = 0.0 if self._rewards_at_end else returns_of(state)[mover]
+            reward[index] = returns_of(children[index])[mover] - before
+        turn = np.where(following == np.array(movers)[parent], 1, -1) * ~is_over
+        for index in np.flatnonzero(is_over).tolist():
+            children[index] = None
+
+        frames = np.zeros((0, *self.spec.frame_shape), self.spec.frame_dtype)
+        if going := [child for child in children if child is not None]:
+            frames = self._frames.frames(going, following[~is_over])
+        return Successors(
+            Moves(children, reward, turn.astype(np.int8), None, frames),
+            np.repeat(np.arange(len(counts)), counts),
+            np.array(weights),
+            np.array(is_sampled),
+        )
 
     def act(self, states: Sequence[pyspiel.State], actions: Sequence[int]) -> Afterstates:
         """Plays the legal `actions[n]` from `states[n]`, up to the chance event."""
