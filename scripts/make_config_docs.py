@@ -17,11 +17,10 @@ from muzero.cli.arguments import show, type_name
 from muzero.config.algorithms import ALGORITHMS, FEATURES, Algorithm
 from muzero.config.couplings import COUPLINGS
 from muzero.config.describe import field_sentences
-from muzero.config.legacy import listed
 from muzero.config.limits import choices_of, range_of
 from muzero.config.networks import SIZES
 from muzero.config.schema import VARIANTS, Config
-from muzero.config.store import config_groups
+from muzero.config.store import listed_groups
 from muzero.config.tiers import TIERS, all_settings, tier_of
 from muzero.network.models import MODELS, Option
 
@@ -192,7 +191,7 @@ def _tiers() -> str:
 def _groups() -> str:
     rows = [
         f"| `{group}` | {', '.join(f'`{o}`' for o in options)} |"
-        for group, options in listed(config_groups()).items()
+        for group, options in listed_groups().items()
     ]
     note = (
         "\nThe task [decides the `algorithm`](models.md#algorithms) unless the "

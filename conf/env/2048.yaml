@@ -13,7 +13,7 @@ env:
   parameters: { max_tile: 16384 }
 
 network:
-  num_chance_codes: 32
+  transition: codes
   value_support_size: 257
   # One move earns up to h(24576) = 180: the largest tile and other merges.
   reward_support_max: 181.0

@@ -9,4 +9,4 @@ env:
   encoding: mover_view
 
 network:
-  num_chance_codes: 32
+  transition: codes

@@ -9,7 +9,7 @@ env:
   afterstates: true
 
 network:
-  num_chance_codes: 0
+  transition: latent
 
 search:
   dynamics: rules

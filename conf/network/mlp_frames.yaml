@@ -3,5 +3,6 @@ defaults:
   - mlp
   - _self_
 
+transition: frames
 hidden_sizes: [256, 128]
 transition_size: 64

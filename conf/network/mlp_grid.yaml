@@ -3,5 +3,5 @@ defaults:
   - mlp_smooth_deep
   - _self_
 
+encoder: grid
 num_channels: 64
-global_pooling: true

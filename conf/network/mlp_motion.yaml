@@ -3,7 +3,7 @@ defaults:
   - mlp_pictures
   - _self_
 
-frame_differences: true
+encoder: motion
 hidden_sizes: [192]
 latent_size: 64
 residual_dynamics: true

@@ -3,5 +3,6 @@ defaults:
   - mlp_wide
   - _self_
 
+encoder: conv
 num_channels: 32
 latent_size: 128

@@ -3,5 +3,6 @@ defaults:
   - resnet_spatial_rules
   - _self_
 
+transition: frames
 transition_size: 24
 scan_size: 12

@@ -11,7 +11,6 @@ from typing import Any
 from muzero.config.checks import action_values, layouts, seats
 from muzero.config.checks.model import Unused
 from muzero.config.checks.problem import Problem
-from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 
 
@@ -175,7 +174,7 @@ _ROWS = (
         unused=action_values.unused,
         own_settings=(
             *("learner.imagination_weight", "learner.novelty_bonus", "network.embedding_size"),
-            *("network.observes_mask", "network.relative_scales", "learner.imagination_interval"),
+            *("network.observes_mask", "learner.imagination_interval"),
             *("learner.reweights_imagination", "learner.clipped_double_q"),
             *("learner.greedy_returns", "learner.huber_threshold"),
         ),
@@ -190,7 +189,7 @@ _ROWS = (
         name="muzero",
         example="env=open_spiel env.game=tic_tac_toe",
         is_used=lambda config: (
-            config.network.has_entities or transition_of(config.network) == "changes"
+            config.network.has_entities or config.network.transition == "changes"
         ),
         fit="muzero.train.resolve.fit.muzero:fit",
         requirements="muzero.train.resolve.fit.muzero:requirements",

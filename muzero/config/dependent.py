@@ -1,6 +1,7 @@
 """Completes the config files whose content depends on the kind of environment or network.
 
 - `network.size` stands for different settings in each backbone.
+- A network preset's transition replaces that of an environment preset.
 - A recipe's settings for its own task do not apply to another game or adapter.
 
 Hydra reads all files of a composition, from the last to the first, before it merges any. The files
@@ -39,6 +40,8 @@ class PendingFiles:
 
     sized: list[DictConfig] = field(default_factory=list)
     """`network` sections that name a size."""
+    of_envs: list[DictConfig] = field(default_factory=list)
+    """`network` sections of environment presets."""
     recipes: list[DictConfig] = field(default_factory=list)
     own_env: str | None = None
     """The file of the environment that the recipe selects."""
@@ -65,14 +68,18 @@ class PendingFiles:
                 if isinstance(entry, dict) and "override /env" in entry:
                     self.own_env = self.own_env or f"env/{entry['override /env']}"
         self.keeps_own_env |= name == self.own_env and not self.names_game
+        if is_preset and "transition" in _plain(network):
+            for each in self.of_envs:
+                _remove(each, ["transition"])
         if name.startswith("env/"):
+            self.of_envs.append(network)
             self.names_game |= (
                 not _plain(_section(settings, "env")).keys().isdisjoint(("id", "game"))
             )
         for found in filter(None, (SCHEMA.match(str(entry)) for entry in defaults)):
             if found[1] == "network":
                 self._add_widths(found[2])
-                self.sized = []
+                self.sized, self.of_envs = [], []
             else:
                 if self.own_env and not self.keeps_own_env:
                     self._drop_foreign_task(found[2])

@@ -5,8 +5,23 @@ from typing import Any
 
 from omegaconf import MISSING
 
-from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FINITE, POSITIVE, Range, limited, one_of
+from muzero.config.limits import (
+    AT_LEAST_0,
+    AT_LEAST_1,
+    FINITE,
+    POSITIVE,
+    Range,
+    limited,
+    one_of,
+    some_of,
+)
 from muzero.host import user_code
+
+SCALES_BY_DTYPE = "scales_by_dtype"
+FEW_CHANNELS = "few_channels"
+FLOAT_BOOLEANS = "float_booleans"
+JOINT_MASKS = "joint_masks"
+"""The flags of `env.compatibility`."""
 
 
 @dataclass(kw_only=True, slots=True)
@@ -35,7 +50,7 @@ class EnvConfig:
     """Written by a new run: JSON with the spaces, bounds, key order, channel layout, normalization
     statistics, reward scale and supports that the network was built for. A loaded agent uses them
     and reports how the environment has changed. `init_from` takes them from its source, unless the
-    command has `env.interface=null`. Null in older runs, which derive them from the environment.
+    command has `env.interface=null`. With null, they are derived from the environment.
     """
 
     @property
@@ -115,21 +130,23 @@ class GymConfig(EnvConfig):
     """Factor applied to rewards for training, but not to reported scores. With null, a new run
     chooses it and the supports so that returns are about 1.
     """
-    channels: str = one_of("detect", "first", "last", "auto", default="detect")
+    channels: str = one_of("detect", "first", "last", default="detect")
     """Channel axis of three-dimensional observations: `first`, `last`, or `detect` (last if it is
     a shortest axis or the other two form a square, or as random games of a board game show; logged
-    at the start). `auto` is the rule that older runs were trained with: last only if it is the
-    shortest axis and at most 4.
+    at the start).
     """
-    preprocessing: str = one_of("space", "dtype", default="space")
-    """Scale observations by the bounds of their `space`, or only by their `dtype` (uint8 by 1/255,
-    others not at all), as older runs did.
+    compatibility: list[str] = some_of(SCALES_BY_DTYPE, FEW_CHANNELS, FLOAT_BOOLEANS, JOINT_MASKS)
+    """Written when a stored run is loaded, if it was trained with other conventions.
+    `scales_by_dtype` ignores the bounds of a Box, and only divides uint8 by 255. `few_channels`
+    detects channels in the last axis only if it is the shortest and at most 4 long.
+    `float_booleans` stores a Box of booleans as float32. `joint_masks` reads an ambiguous action
+    mask as `joint`.
     """
     structured_observations: bool = False
     """Keep the parts of a Dict or Tuple observation
     [separate](extending.md#structured-observations): images keep their shape and dtype and get a
     convolutional encoder, and custom encoders receive the parts by name. `env=gym` sets it. False
-    flattens all parts into one vector, as older runs did.
+    flattens all parts into one vector.
     """
     previous_action: bool | None = False
     """Add the action that led to each frame to that frame: discrete choices one-hot, and zeros at
@@ -160,7 +177,7 @@ class GymConfig(EnvConfig):
     """Repeat each action this many times, counted as one step. With null, a new run chooses it."""
     stochastic: bool | None = False
     """Whether an action can have different outcomes at the same observation. If so, a new run
-    learns chance outcomes (`network.num_chance_codes`). Null detects it from random play.
+    learns chance outcomes (`network.transition=codes`). Null detects it from random play.
     """
     info_keys: list[str] = field(default_factory=list)
     """Entries of the `info` returned by `step` to store in the replay buffer, as targets for

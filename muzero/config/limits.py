@@ -60,6 +60,12 @@ def one_of(*choices: str, default: str) -> str:
     return made
 
 
+def some_of(*choices: str) -> list[str]:
+    """Declares a list of strings among `choices`, which is empty by default."""
+    made: Any = dataclasses.field(default_factory=list, metadata={"choices": choices})
+    return made
+
+
 def range_of(field: "dataclasses.Field[Any]") -> Range | None:
     """Returns the valid range of a field, or None if it has none."""
     return field.metadata.get("range")

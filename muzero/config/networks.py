@@ -13,11 +13,16 @@ from muzero.config.limits import (
     limited,
     limited_list,
     one_of,
+    some_of,
 )
 from muzero.host import user_code
 
 NUM_CHANCE_CODES = 32
 """Default number of chance codes (Stochastic MuZero, appendix)."""
+ABSOLUTE_SCALES = "absolute_scales"
+"""The flag of `network.compatibility`."""
+FRAMES_SETTINGS = ("network.transition_size", "network.scan_size", "network.region_planes")
+"""The settings that only `network.transition=frames` uses."""
 
 SIZES: dict[str, dict[str, dict[str, Any]]] = {
     "small": {
@@ -48,20 +53,12 @@ class NetworkConfig:
 
     kind: str = MISSING
     """The [backbone](models.md): `mlp`, `resnet`, `table` or `custom`."""
-    encoder: str | None = field(
-        default=None, metadata={"choices": ("auto", "flat", "conv", "motion", "glimpse", "grid")}
-    )
-    """The [encoder](models.md#encoder) of observations. `auto`, which the presets set, chooses it
-    from their shape. Null derives it from `num_channels`, `global_pooling` and `frame_differences`,
-    as in older runs.
-    """
-    transition: str | None = field(
-        default=None, metadata={"choices": ("latent", "codes", "frames", "changes")}
-    )
+    encoder: str = one_of("auto", "flat", "conv", "motion", "glimpse", "grid", default="auto")
+    """The [encoder](models.md#encoder) of observations. `auto` chooses it from their shape."""
+    transition: str = one_of("auto", "latent", "codes", "frames", "changes", default="auto")
     """What the [dynamics](models.md#transition) predict: the next `latent` state, an afterstate and
-    chance `codes`, the next `frames`, or the `changes` of a layout's state. Null
-    selects `frames` if `transition_size` is above 0, else `codes` if `num_chance_codes` is, and
-    else `latent`.
+    chance `codes`, the next `frames`, or the `changes` of a layout's state. `auto` means `latent`,
+    unless a new run finds a layout or chance.
     """
     size: str | None = field(default=None, metadata={"choices": tuple(SIZES)})
     """Sets the [widths and depths](configuration.md#network-sizes) when the config is composed.
@@ -96,14 +93,23 @@ class NetworkConfig:
     turn_head: bool | None = None
     """Predict which player moves next; null enables it if the game needs it."""
     num_chance_codes: int = limited(0, AT_LEAST_0)
-    """Number of chance codes (Stochastic MuZero), at least 2; the paper uses 32. The chance outcome
-    of a move is learned as one of these codes, and the search gets chance nodes. 0 uses
-    deterministic dynamics, or 32 codes with `transition=codes`.
+    """With `transition=codes`: number of chance codes (Stochastic MuZero), at least 2; 0 uses the
+    paper's 32. The chance outcome of a move is learned as one of these codes, and the search gets
+    chance nodes.
+    """
+    compatibility: list[str] = some_of(ABSOLUTE_SCALES)
+    """Written when a stored run is loaded, if its weights need it. With `absolute_scales`, action
+    values treat standard deviations of features and rewards below 0.001 as noise.
     """
 
     def __post_init__(self) -> None:
         if self.transition == "codes" and self.num_chance_codes == 0:
             self.num_chance_codes = NUM_CHANCE_CODES
+
+    @property
+    def built_transition(self) -> str:
+        """The transition that the network has, which is never `auto`."""
+        return "latent" if self.transition == "auto" else self.transition
 
     @property
     def has_entities(self) -> bool:
@@ -143,19 +149,13 @@ class MLPConfig(NetworkConfig):
     in the `conv` and `motion` encoders.
     """
     num_channels: int = limited(0, AT_LEAST_0)
-    """Channels of the image encoders; 0 uses 32. Unless `encoder` names one, a value above 0
-    selects `conv`.
-    """
+    """Channels of the image encoders; 0 uses 32."""
     downsample: int = limited(16, Range(4, 16))
     """Factor by which the `conv`, `motion` and `glimpse` encoders downsample: 4, 8 or 16."""
-    global_pooling: bool = False
-    """Older form of `encoder=grid`."""
     view_radius: int = limited(0, Range(0, 16))
     """With `encoder=grid`: also encode the cells within this distance of each object that is
     alone on its plane, such as the player (an egocentric view). 0 disables it.
     """
-    frame_differences: bool = False
-    """Older form of `encoder=motion`, for an encoder that would otherwise be `conv`."""
     action_values: bool = False
     """Take values and the policy from an [ensemble of action values](one_player.md#action-values)
     instead of a latent model. `algorithm=action_values` sets this with suitable other settings.
@@ -166,12 +166,7 @@ class MLPConfig(NetworkConfig):
     """
     observes_mask: bool | None = None
     """With `action_values`: add the [action mask](methods.md#action-values) to the latent
-    state. With null, a new run does so if random play meets an illegal action; older runs do not.
-    """
-    relative_scales: bool | None = None
-    """With `action_values`: standardize features and rewards [however small they
-    are](methods.md#action-values). False treats standard deviations below 0.001 as noise. Null
-    means true in a new run, and false in older ones.
+    state. With null, a new run does so if random play meets an illegal action.
     """
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
@@ -334,8 +329,6 @@ class CustomNetworkConfig(NetworkConfig):
     embedding_size: int = limited(0, AT_LEAST_0)
     """With `action_values`: as for `network=mlp`."""
     observes_mask: bool | None = None
-    """With `action_values`: as for `network=mlp`."""
-    relative_scales: bool | None = None
     """With `action_values`: as for `network=mlp`."""
 
     def __getstate__(self) -> Any:

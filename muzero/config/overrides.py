@@ -6,11 +6,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 
 from muzero.config.dependent import SCHEMA
-from muzero.config.legacy import listed
 from muzero.config.networks import SIZES
 from muzero.config.schema import ENVS, NETWORKS, Config
 from muzero.config.sources import read_yaml
-from muzero.config.store import config_dir, config_groups, explain_value
+from muzero.config.store import config_dir, config_groups, explain_value, listed_groups
 from muzero.config.suggest import explain_unknown, free_form_parent, setting_names
 from muzero.host.literal import quote_folder
 
@@ -92,13 +91,24 @@ def missing_settings(config: Config, names: Iterable[str]) -> list[str]:
 
 
 def check_backbone(config: Config, arguments: Sequence[str]) -> None:
-    """Raises ValueError if the arguments have a setting that the config's backbone lacks."""
-    for name in missing_settings(config, _given(arguments)):
+    """Raises ValueError if the arguments have a setting that the config's network cannot take."""
+    given = _given(arguments)
+    transition = config.network.transition
+    width = {"codes": "network.num_chance_codes", "frames": "network.transition_size"}.get(
+        transition
+    )
+    if width and given.get(width) == "0" and "network.transition" not in given:
+        raise ValueError(
+            f"{width}=0 does not turn network.transition={transition} off; set "
+            "network.transition=latent instead"
+        )
+    for name in missing_settings(config, given):
         leaf = name.split(".")[1]
         kinds = [kind for kind, schema in NETWORKS.items() if leaf in schema.__dataclass_fields__]
         raise ValueError(
             f"{name} is not a setting of network={config.network.kind}; leave it out"
             + "".join(f", or select network={kind}" for kind in kinds)
+            + (". For an MLP, set network.encoder=grid" if leaf == "global_pooling" else "")
         )
 
 
@@ -262,7 +272,7 @@ def atari_setting(environment_id: str) -> str | None:
 
 
 def _suggestion(group: str, option: str, groups: Mapping[str, Sequence[str]]) -> str:
-    known = ", ".join(listed(groups)[group])
+    known = ", ".join(listed_groups()[group])
     if option.endswith((".yaml", ".yml")) and (name := Path(option).stem) not in groups[group]:
         return (
             f"a custom file belongs in a directory such as my_conf/{group}/; select it with: -cd "

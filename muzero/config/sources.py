@@ -22,7 +22,6 @@ from omegaconf import DictConfig, ListConfig, OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 
 from muzero.config.dependent import PendingFiles
-from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.host.text_files import read_text
 
@@ -155,7 +154,7 @@ def recipe_sources() -> Iterator[None]:
 
 def _model_is(name: str, *, _root_: DictConfig) -> bool:
     """Whether the network has this backbone or transition: `${model_is:frames}`."""
-    return name in (_root_.network.kind, transition_of(_root_.network))
+    return name in (_root_.network.kind, _root_.network.transition)
 
 
 def register_sources() -> None:

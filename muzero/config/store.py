@@ -20,7 +20,6 @@ from omegaconf.errors import OmegaConfBaseException, ValidationError
 from muzero.config.checks.single import settings as all_values
 from muzero.config.differences import NOT_SAVED, differences
 from muzero.config.downloaded import check_literal, is_downloaded, restrict
-from muzero.config.legacy import listed
 from muzero.config.new_run import new_run_command
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.sources import cloned, maximize_in_optuna, read_yaml, register_sources
@@ -61,6 +60,12 @@ def config_groups() -> Mapping[str, Sequence[str]]:
     return groups
 
 
+def listed_groups() -> Mapping[str, Sequence[str]]:
+    """Returns the groups and options that the help lists. Recipes use further networks."""
+    networks = ("mlp", "resnet", "resnet_atari", "board", "grid", "table", "sprites", "custom")
+    return {**config_groups(), "network": networks}
+
+
 def first(*values: Any) -> Any:
     """Returns the first value that is set: `${first:${resume},somewhere/else}`."""
     return next((value for value in values if value not in (None, "", "None")), None)
@@ -80,7 +85,7 @@ def folder_name(key: str, *, _root_: DictConfig) -> str:
 
 def choices() -> str:
     """Formats the groups and their options, one group per line."""
-    groups = listed(config_groups())
+    groups = listed_groups()
     width = max(map(len, groups))
     return "\n".join(
         f"  {group:<{width}}  {', '.join(options)}" for group, options in groups.items()

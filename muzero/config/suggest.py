@@ -12,6 +12,15 @@ from muzero.config.schema import Config
 
 _KEY = re.compile(r"([A-Za-z_][\w./@]*)=")
 _SYNONYMS = {"episodes": "games", "num_episodes": "games", "games": "episodes"}
+_REPLACED = {
+    "env.preprocessing": "observations are scaled by the bounds of their space; leave it out",
+    "env.channels=auto": "set env.channels=detect, first or last",
+    "network.encoder=null": "set network.encoder=auto, or name an encoder",
+    "network.transition=null": "set network.transition=auto, or name a transition",
+    "network.frame_differences": "set network.encoder=motion or network.encoder=conv",
+    "network.relative_scales": "action values always use relative scales; leave it out",
+}
+"""The advice for settings and values that no longer exist."""
 _type_hints = cache(typing.get_type_hints)  # needed again for every override
 
 
@@ -43,6 +52,8 @@ def explain_unknown(
     known, groups = _known_names(schema), set(groups)
     for match in filter(None, map(_KEY.match, arguments)):
         name = match[1].split("@")[0]
+        if advice := _REPLACED.get(name) or _REPLACED.get(match.string):
+            return f"{match.string} no longer exists: {advice}"
         if (
             re.split(r"[./]", name)[0] == "hydra"
             or name in known | groups

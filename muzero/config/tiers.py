@@ -51,8 +51,8 @@ EXPERIMENTAL = {
 """Space-separated names or wildcard patterns by section."""
 
 INTERNAL = {
-    "env": "preprocessing",
-    "network": "relative_scales advantage_rank reward_unit brightness_unit other_sprites_weight "
+    "env": "compatibility",
+    "network": "compatibility advantage_rank reward_unit brightness_unit other_sprites_weight "
     "reward_weight end_weight",
     "graph": "*",
     "reanalyze": "temperature imagined_*",

@@ -17,7 +17,6 @@ from muzero.config.checks.problem import Problem
 from muzero.config.checks.runtime import runtime_problems
 from muzero.config.checks.selfplay import league_problems, selfplay_problems
 from muzero.config.checks.single import single_problems
-from muzero.config.legacy import transition_of
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.config.supports import fit_supports, transform
@@ -96,19 +95,14 @@ def _consistency(config: Config, facts: Facts) -> Iterator[Problem]:
         )
 
 
-def _chance_model(config: Config) -> tuple[str, str] | None:
-    """Returns the setting that gives the learned model chance nodes and its value, or None."""
+def _has_chance_nodes(config: Config) -> bool:
+    """Returns whether the learned model has chance nodes."""
     network = config.network
-    transition = transition_of(network)
-    if transition == "codes" and network.transition is None:
-        return "network.num_chance_codes", str(network.num_chance_codes)
-    if transition == "codes" or (network.kind, transition) == ("mlp", "frames"):
-        return "network.transition", repr(transition)
-    return None
+    return network.transition == "codes" or (network.kind, network.transition) == ("mlp", "frames")
 
 
 def _chance_codes(config: Config, facts: Facts) -> Iterator[Problem]:
-    if (model := _chance_model(config)) is None:
+    if not _has_chance_nodes(config):
         return
     conflicts = [
         (
@@ -132,7 +126,9 @@ def _chance_codes(config: Config, facts: Facts) -> Iterator[Problem]:
     for is_set, reason, fix in conflicts:
         if is_set:
             yield Problem(
-                model[0], f"is {model[1]}, and {reason}", f"set {fix}, or network.transition=latent"
+                "network.transition",
+                f"is {config.network.transition!r}, and {reason}",
+                f"set {fix}, or network.transition=latent",
             )
 
 
@@ -146,7 +142,7 @@ def _afterstates(config: Config, facts: Facts) -> Iterator[Problem]:
         "learner.consistency_loss_weight": (learner.consistency_loss_weight, 0),
         "learner.latent_loss_weight": (learner.latent_loss_weight, 0),
     }
-    if (transition := transition_of(config.network)) != "frames":
+    if (transition := config.network.built_transition) != "frames":
         # Latent dynamics would stay untrained.
         required["search.dynamics"] = config.search.dynamics, "rules"
         required["network.transition"] = transition, "latent"
@@ -287,7 +283,9 @@ def _sampling(config: Config, facts: Facts) -> Iterator[Problem]:
         yield Problem(
             "selfplay.reuse_subtree", f"is true, but {reason}", f"set reuse_subtree to false{fix}"
         )
-    if model := _chance_model(config):
+    if _has_chance_nodes(config):
         yield Problem(
-            model[0], f"is {model[1]}, but {reason}", f"set network.transition=latent{fix}"
+            "network.transition",
+            f"is {config.network.transition!r}, but {reason}",
+            f"set network.transition=latent{fix}",
         )

@@ -80,7 +80,7 @@ def _chance(diagnosis: Diagnosis) -> str | None:
     if chance.code_entropy < COLLAPSED_CODE_ENTROPY:
         return (
             "All moves get the same chance code, so the model is deterministic. If the environment "
-            "is too, set network.num_chance_codes=0; otherwise this is the limit."
+            "is too, set network.transition=latent; otherwise this is the limit."
         )
     return None
 

@@ -26,7 +26,7 @@ AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
 
 ENV_SETTINGS = (
     *("num_stacked_frames", "encoding", "frame_shape", "screen_size", "grayscale", "channels"),
-    *("preprocessing", "structured_observations", "previous_action", "normalize_observations"),
+    *("compatibility", "structured_observations", "previous_action", "normalize_observations"),
     *("action_bins", "action_repeat", "frame_skip", "full_action_space", "mask_layout"),
     *("reward_scale", "clip_reward", "sprites"),
 )
@@ -57,7 +57,7 @@ INHERITED = "inherited"
 
 
 def saved_interface(config: EnvConfig) -> dict[str, Any]:
-    """Returns the description, which must not be modified. Empty for runs saved without one."""
+    """Returns the description, which must not be modified. Empty if the config has none."""
     with reading_interface():
         return {} if config.interface is None else _parse(config.interface)
 

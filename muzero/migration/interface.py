@@ -38,16 +38,27 @@ def migrate_interface(env: Mapping[str, Any], version: int, *, has_rules: bool =
         has_rules: Whether the run searches with the rules.
     """
     text = env["interface"]
-    if version > 0 or not isinstance(text, str):
+    if not isinstance(text, str):
         return text
     try:
-        entries = _from_version_0(json.loads(text), has_seats=env["seats"])
+        entries = json.loads(text)
+        _translate_settings(entries.get("settings", {}))
+        if version == 0:
+            entries = _from_version_0(entries, has_seats=env["seats"])
     except (ValueError, TypeError, AttributeError):
         return text  # whatever reads a damaged description reports it, with the remedy
-    if has_rules and env["kind"] == "gym":  # nothing tested its copies for hidden information
+    # Nothing tested its copies for hidden information.
+    if version == 0 and has_rules and env["kind"] == "gym":
         entries["may_see_secrets"] = True
     # Key names are user text, and OmegaConf would resolve `${...}` in them.
     return json.dumps(entries).replace("$", "\\u0024")
+
+
+def _translate_settings(settings: dict[str, Any]) -> None:
+    """Keeps the interface's record of the settings in line with `translate_env`."""
+    settings.pop("env.preprocessing", None)
+    if settings.get("env.channels") == "auto":
+        settings["env.channels"] = "detect"
 
 
 def _from_version_0(saved: dict[str, Any], *, has_seats: bool) -> dict[str, Any]:

@@ -10,6 +10,7 @@ from typing import Any
 import yaml
 
 from muzero.migration.interface import migrate_interface
+from muzero.migration.spellings import WITHOUT_INTERFACE, translate_env, translate_network
 
 logger = logging.getLogger(__name__)
 
@@ -63,8 +64,20 @@ def migrate(saved: Mapping[str, Any], source: Path) -> Settings:
     settings = {name: value for name, value in saved.items() if name != VERSION_KEY}
     settings = _with_stored_defaults(settings)
     _drop_removed(settings, source)
+    translate_env(settings["env"])
+    translate_network(settings["network"], settings["env"])
     has_rules = settings["search"]["dynamics"] == "rules"
     settings["env"]["interface"] = migrate_interface(settings["env"], version, has_rules=has_rules)
+    return settings
+
+
+def migrate_card(game: Mapping[str, Any], source: Path) -> Settings:
+    """Like `migrate`, for the settings that the players of a league share."""
+    settings = migrate(game, source)
+    env = settings["env"]
+    # A card does not show whether its run has an interface, and the weights do not depend on that.
+    if "compatibility" in env:
+        env["compatibility"] = [x for x in env["compatibility"] if x not in WITHOUT_INTERFACE]
     return settings
 
 

@@ -1,6 +1,7 @@
 # The value that a stored run gets for a setting that its config lacks, because the setting did not
 # exist yet. It is the behaviour that the run had, so an entry never changes, even when the
 # default of the schema changes. `env=gym` holds what that kind adds to `env` or replaces in it.
+# `spellings.py` then adds `compatibility`, and replaces a null `encoder` or `transition`.
 #
 # - To add a setting, add it here with the value that keeps the behaviour from before.
 # - To remove one, move it to `removed`, with the value at which it had no effect. Runs that had
@@ -35,7 +36,6 @@ env=gym:
   return_bounds: null
   reward_scale: 1.0
   channels: detect
-  preprocessing: dtype
   structured_observations: false
   previous_action: false
   normalize_observations: false
@@ -82,13 +82,10 @@ network=mlp:
   norm: none
   num_channels: 0
   downsample: 16
-  global_pooling: false
   view_radius: 0
-  frame_differences: false
   action_values: false
   embedding_size: 0
   observes_mask: null
-  relative_scales: null
   residual_dynamics: false
   transition_size: 0
   memory: none
@@ -138,7 +135,6 @@ network=custom:
   hidden_sizes: [128, 128]
   embedding_size: 0
   observes_mask: null
-  relative_scales: null
 
 search:
   kind: gumbel

@@ -23,6 +23,7 @@ def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
     if any(each.setting in ("network.encoder", "network.transition") for each in invalid):
         return problems
     choice = Choice.of(config, spec)
+    problems += idle_widths(config, spec)
     problems += _shared(config, spec, choice)
     if isinstance(config, MLPConfig):
         problems += _mlp(config, spec, choice)
@@ -31,6 +32,18 @@ def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
     if choice.model is None:
         return [*problems, unsupported(choice, spec)]
     return [*problems, *choice.model.problems(config, spec)]
+
+
+def idle_widths(config: NetworkConfig, spec: NetworkSpec) -> Iterator[str]:
+    """Yields a message for each width of a part that the network lacks because of an `auto`."""
+    parts = {}
+    if config.transition == "auto":
+        parts = {"transition_size": "transition=frames", "num_chance_codes": "transition=codes"}
+    if config.encoder == "auto" and Choice.of(config, spec).encoder == "flat":
+        parts["num_channels"] = "encoder=conv"
+    for name, part in parts.items():
+        if (width := getattr(config, name, 0)) > 0:
+            yield f"network.{name} is {width}, but a width selects no model; add network.{part}"
 
 
 def _shared(config: NetworkConfig, spec: NetworkSpec, choice: Choice) -> Iterator[str]:
@@ -46,7 +59,7 @@ def _shared(config: NetworkConfig, spec: NetworkSpec, choice: Choice) -> Iterato
     if config.turn_head and spec.num_players == 1:
         yield "network.turn_head is True; the environment has one player: use null or false"
     if choice.transition == "codes" and config.num_chance_codes == 1:
-        yield "network.num_chance_codes is 1; use at least 2 codes, or 0 for deterministic dynamics"
+        yield "network.num_chance_codes is 1; use at least 2 codes, or network.transition=latent"
     if choice.transition == "codes" and spec.actions.is_row:
         yield (
             f"network.num_chance_codes is {config.num_chance_codes}; afterstates need discrete "

@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from muzero.config.legacy import transition_of
 from muzero.config.networks import MLPConfig, NetworkConfig
 from muzero.frozen.networks import (
     board_model,
@@ -139,7 +138,7 @@ MODELS = (
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """The model that a config asks for, with null and `auto` resolved."""
+    """The model that a config asks for, with `auto` resolved."""
 
     backbone: str
     transition: str
@@ -149,14 +148,14 @@ class Choice:
     @classmethod
     def of(cls, config: NetworkConfig, spec: NetworkSpec) -> "Choice":
         """Returns the choice that `config` makes for an environment."""
-        name = config.encoder or "auto"
+        name = config.encoder
         if isinstance(config, MLPConfig):
             name = choose_encoder(config, spec)
         elif name == "auto":
             name = _own_encoder(config.kind)
         known = dict.fromkeys(option for model in MODELS for option in model.options)
         options = tuple(option for option in known if option.is_on(config, spec))
-        return cls(config.kind, transition_of(config), name, options)
+        return cls(config.kind, config.built_transition, name, options)
 
     @property
     def model(self) -> Model | None:
@@ -203,7 +202,7 @@ def unsupported(choice: Choice, spec: NetworkSpec) -> str:
 
 def num_chance_codes(config: NetworkConfig, spec: NetworkSpec) -> int:
     """Returns the outcomes of each chance node of the learned model; 0 if it has none."""
-    transition = transition_of(config)
+    transition = config.built_transition
     if (config.kind, transition) == ("mlp", "frames"):
         return frame_model.num_true_codes(spec)
     return config.num_chance_codes if transition == "codes" else 0

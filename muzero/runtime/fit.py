@@ -17,7 +17,8 @@ def check_fit(checkpoint: Checkpoint, builder: Builder) -> None:
     """Checks that the saved networks fit the environment's observations and actions.
 
     Changes that the saved `env.interface` compensates for are logged. Other changes have already
-    failed in `Builder.of`, so the shapes of the weights matter for older runs only.
+    failed in `Builder.of`, so the shapes of the weights matter only for a custom network, or
+    if the config has no interface.
 
     Raises:
         ValueError: They do not fit; the message gives the saved and the current sizes.

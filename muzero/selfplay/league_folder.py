@@ -20,7 +20,7 @@ from torch import Tensor
 
 from muzero.host.durable import create_file, replace_file
 from muzero.host.literal import command_line
-from muzero.migration.settings import migrate
+from muzero.migration.settings import migrate_card
 from muzero.selfplay.league import Player
 from muzero.selfplay.payoff import Scores
 from muzero.weights import Weights, load_weights, save_weights
@@ -123,9 +123,9 @@ class LeagueFolder:
 
     def _join(self) -> None:
         """Create this player's card, or validate the existing one."""
-        own = migrate(self._card.game, self._own / _CARD)
+        own = migrate_card(self._card.game, self._own / _CARD)
         for name, card in self._cards():
-            theirs = migrate(card.game, self._folder / name / _CARD)
+            theirs = migrate_card(card.game, self._folder / name / _CARD)
             parts = [part for part in own if theirs[part] != own[part]]
             if name != self.name and parts:
                 raise ValueError(

@@ -23,7 +23,6 @@ from muzero.train.saved_settings import compare_settings
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
     from muzero.envs.base import EnvSpec
-    from muzero.network.base import MuZeroNetwork
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.launch import Runtime
 
@@ -73,8 +72,6 @@ def prepare(config: Config) -> "Runtime":
     check_for_task(config, spec)
     check_custom_network(builder)
     network = builder.network()
-    if warning := _unused_frame_differences(config, network):
-        logger.warning(warning)
     files = {"run": f"{run_dir} (settings in config.yaml, their reasons in train.log)"}
     logger.info("%s", aligned(summary(builder, network) | files))
     check_device(builder)
@@ -124,19 +121,6 @@ def _precompile(config: Config) -> None:
     searches = algorithm_of(config).supports("search")
     if config.runtime.kind == "local" and searches and usable_cores() > 1:
         compile_in_background(config.search.kind)
-
-
-def _unused_frame_differences(config: Config, network: "MuZeroNetwork") -> str | None:
-    """Returns a warning if the setting is on, but no encoder of the built network uses it."""
-    from muzero.network.encoders.difference_conv import DifferenceConv
-
-    is_used = any(isinstance(module, DifferenceConv) for module in network.modules())
-    if is_used or not getattr(config.network, "frame_differences", False):
-        return None
-    return (
-        "network.frame_differences=true has no effect: it needs images, env.num_stacked_frames "
-        "above 1, and strided convolutions without pooling or memory, as in network=mlp_motion"
-    )
 
 
 def _check_opponents(config: Config) -> None:

@@ -123,8 +123,11 @@ BOARD = {"num_channels": 32, "num_blocks": 1, "num_dynamics_blocks": 1}
         (ResNetConfig(**BOARD, norm="none"), {SCALING, CONVOLUTION}),
         (ResNetConfig(**BOARD, norm="group"), {SCALING, CONVOLUTION}),
         (ResNetConfig(**BOARD, value_prefix_size=8), {NORM, SCALING, CONVOLUTION}),
-        (ResNetConfig(**BOARD, num_chance_codes=4), {NORM, SCALING, CONVOLUTION}),
-        (MLPConfig(norm="batch", num_chance_codes=4), {NORM, SCALING}),
+        (
+            ResNetConfig(**BOARD, transition="codes", num_chance_codes=4),
+            {NORM, SCALING, CONVOLUTION},
+        ),
+        (MLPConfig(norm="batch", transition="codes", num_chance_codes=4), {NORM, SCALING}),
     ],
     ids=["resnet", "no norm", "group norm", "value prefix", "chance", "chance mlp"],
 )

@@ -36,7 +36,7 @@ from tests.train.layouts import resolved
 SPEC = NetworkSpec(observation_shape=(2, 3, 3), num_actions=4, return_bounds=(-1.0, 1.0))
 CONFIGS = {
     "mlp": MLPConfig(latent_size=8, hidden_sizes=[8], norm="batch"),
-    "chance": MLPConfig(latent_size=8, hidden_sizes=[8], num_chance_codes=2),
+    "chance": MLPConfig(latent_size=8, hidden_sizes=[8], transition="codes", num_chance_codes=2),
     "resnet": ResNetConfig(num_channels=4, num_blocks=1, head_channels=2, head_hidden_size=4),
     "action_values": MLPConfig(hidden_sizes=[8], action_values=True),
 }

@@ -182,7 +182,7 @@ def test_only_settings_that_the_user_gave_are_reported(overrides: list[str], war
         ("network.encoder=flat", "network.num_channels=8"),
         ("network.encoder=grid", "network.downsample=4"),
         ("network.encoder=conv", "network.view_radius=2"),
-        ("network.encoder=conv", "network.global_pooling=True"),
+        ("network=resnet", "network.global_pooling=True"),
         ("network=mlp", "network.encoder=motion"),
         ("network=resnet", "network.scan_size=2"),
         ("network=resnet", "network.value_prefix_steps=2"),

@@ -2,8 +2,7 @@
 
 import re
 
-from muzero.config.legacy import LISTED_NETWORKS
-from muzero.config.store import config_groups
+from muzero.config.store import config_groups, listed_groups
 from tests.config.typed_commands import ROOT
 
 
@@ -14,4 +13,4 @@ def test_unlisted_network_presets_are_selected_by_a_file_or_a_choice() -> None:
         *re.findall(r"override /network: (\w+)", files),
         *re.findall(r'"((?:mlp|resnet)_\w+)"', code),
     }
-    assert set(config_groups()["network"]) - set(LISTED_NETWORKS) - selected == set()
+    assert set(config_groups()["network"]) - set(listed_groups()["network"]) - selected == set()

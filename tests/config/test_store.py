@@ -129,14 +129,6 @@ def test_a_config_of_another_version_names_the_setting(run: Path) -> None:
         load_config(run)
 
 
-def test_older_gym_runs_keep_their_preprocessing(tmp_path: Path) -> None:
-    path = save_config(compose(["env=gym", "env.id=CartPole-v1"]), tmp_path)
-    assert load_config(tmp_path).env.preprocessing == "space"
-    text = path.read_text(encoding="utf-8")
-    path.write_text(text.replace("  preprocessing: space\n", ""), encoding="utf-8")
-    assert load_config(tmp_path).env.preprocessing == "dtype"
-
-
 def test_env_execution_settings_may_change_on_resume(tmp_path: Path) -> None:
     save_config(compose(["env=gym", "env.id=CartPole-v1"]), tmp_path)
     env = load_config(tmp_path, ["env.max_restarts=3", "env.vectorization=async"]).env

@@ -163,8 +163,8 @@ Change = dict[str, dict[str, Any]]
     [
         ({"learner": {"consistency_loss_weight": 2.0}}, ["is 2", "network.projection_size is 0"]),
         (
-            {"network": {"num_chance_codes": 32}, "selfplay": {"reuse_subtree": True}},
-            ["num_chance_codes is 32", "selfplay.reuse_subtree is true", "transition=latent"],
+            {"network": {"transition": "codes"}, "selfplay": {"reuse_subtree": True}},
+            ["transition is 'codes'", "selfplay.reuse_subtree is true", "transition=latent"],
         ),
         ({"search": {"value_min": 1.0}}, ["search.value_min is 1", "search.value_max, 1"]),
         ({"selfplay": {"temperatures": []}}, ["selfplay.temperatures is empty"]),
@@ -437,7 +437,7 @@ def test_invalid_ray_settings_are_rejected(change: dict[str, Any], named: str) -
         ("search", {"dynamics": "rules"}, "search.dynamics is rules"),
         ("search", {"pipelined": True}, "search.pipelined is True"),
         ("selfplay", {"reuse_subtree": True}, "selfplay.reuse_subtree is True"),
-        ("network", {"num_chance_codes": 32}, "network.num_chance_codes is 32"),
+        ("network", {"transition": "codes"}, "network.transition is 'codes'"),
         ("selfplay", {"num_games": 1}, "selfplay.num_games is 1"),
     ],
 )
@@ -475,7 +475,7 @@ def test_gatekeeping_needs_a_match_in_either_runtime() -> None:
     [
         ({"search": {"pipelined": True}}, "set pipelined to false"),
         ({"selfplay": {"reuse_subtree": True}}, "set reuse_subtree to false"),
-        ({"network": {"num_chance_codes": 32}}, "set network.transition=latent"),
+        ({"network": {"transition": "codes"}}, "set network.transition=latent"),
     ],
 )
 def test_sampled_actions_reject_unsupported_features(change: dict[str, Any], fix: str) -> None:

@@ -156,7 +156,7 @@ def test_the_exported_batch_norm_equals_pytorchs(affine):
 
 
 def test_chance_codes_are_rejected():
-    builder = Builder.of(compose(["experiment=tictactoe", "network.num_chance_codes=4"]))
+    builder = Builder.of(compose(["experiment=tictactoe", "network.transition=codes"]))
     with pytest.raises(ValueError, match="does not support networks with chance codes"):
         onnx_files(builder, {}, 0)
 

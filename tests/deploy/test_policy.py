@@ -144,7 +144,7 @@ def test_policy_of_an_image_with_numbers_and_previous_actions():
     [
         "bounds",
         f"bounds {MEMORY}",
-        "bounds env.action_bins=5 env.preprocessing=dtype",
+        "bounds env.action_bins=5 env.compatibility=[scales_by_dtype]",
         f"choices {MEMORY} {PLAYERS}",
         f"image env.num_stacked_frames=2 {PLAYERS} network=resnet network.num_blocks=0",
         "depth env.normalize_observations=true network=mlp_egocentric",

@@ -46,7 +46,7 @@ FAMILIES = {
     "actor_critic": "env=pendulum algorithm=action_values",
     "embedded": f"{IMAGES} algorithm=action_values network.encoder=conv network.embedding_size=8",
     "resnet": "experiment=connect_four_latent",
-    "resnet_chance": "experiment=connect_four_latent network.num_chance_codes=4",
+    "resnet_chance": "experiment=connect_four_latent network.transition=codes",
     "resnet_frames": "experiment=othello_frames",
     "resnet_regions": "experiment=go_7x7",
     "resnet_lean": f"{IMAGES} network=resnet network.stem=lean network.downsample=8",

@@ -95,7 +95,7 @@ def assert_same_training(learner, reference, data) -> None:
             id="statistics_per_step",
         ),
         pytest.param(
-            MLPConfig(**MLP, num_chance_codes=3),
+            MLPConfig(**MLP, transition="codes", num_chance_codes=3),
             dataclasses.replace(FLAT, chance_channels=(1, 3)),
             {"optimizer": "sgd"},
             id="chance",

@@ -53,7 +53,7 @@ def test_vector_actions_are_replayed_as_a_graph(actions, num_outputs):
 
 @pytest.mark.gpu
 def test_both_kinds_of_chance_edge_are_replayed_as_graphs():
-    network = moved(MLPConfig(**MLP, num_chance_codes=NUM_CODES), FLAT).eval()
+    network = moved(MLPConfig(**MLP, transition="codes", num_chance_codes=NUM_CODES), FLAT).eval()
     model, reference = models_of(StochasticLocalModel, network)
     assert type(model.evaluator) is ChanceGraphEvaluator
     steps = edges(network, BATCH_SIZE)[:3]

@@ -99,7 +99,7 @@ def test_positional_mask_of_reordered_actions_is_rejected():
 
 def test_saved_channel_layout_wins_over_detection():
     run = describe_env(config(space=Box(0, 1, (5, 5, 7), np.bool_)))
-    spec = make_spec(replace(run, channels="auto"))
+    spec = make_spec(replace(run, compatibility=["few_channels"]))
     assert (spec.frame_shape, spec.frame_dtype) == ((7, 5, 5), np.uint8)
 
 

@@ -97,7 +97,7 @@ def test_value_error_in_user_code_keeps_its_traceback():
         ({"target": "torch.nn:Linear"}, "must be a subclass"),
         ({"target": "muzero.network:MuZeroNetwork"}, "must define predict, represent, step"),
         ({"target": f"{MODULE}:Plain", "kwargs": {"depth": 2}}, "does not accept.*depth"),
-        ({"target": f"{MODULE}:Plain", "num_chance_codes": 2}, "support network.transition=codes"),
+        ({"target": f"{MODULE}:Plain", "transition": "codes"}, "support network.transition=codes"),
     ],
 )
 def test_bad_target_is_explained(options, message):

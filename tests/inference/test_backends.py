@@ -19,7 +19,7 @@ from tests.network.small import moved, observations, trained
 SPEC = NetworkSpec(observation_shape=(2, 3, 3), num_actions=4, return_bounds=(-1.0, 1.0))
 MLP = MLPConfig(latent_size=8, hidden_sizes=[8], norm="batch")
 RESNET = ResNetConfig(num_channels=4, num_blocks=1, head_channels=2, head_hidden_size=4)
-STOCHASTIC = MLPConfig(latent_size=8, hidden_sizes=[8], num_chance_codes=2)
+STOCHASTIC = MLPConfig(latent_size=8, hidden_sizes=[8], transition="codes", num_chance_codes=2)
 
 
 def with_negated_policy(network: MuZeroNetwork) -> MuZeroNetwork:

@@ -40,7 +40,7 @@ CASES = [
     (MLPConfig(**MLP), dataclasses.replace(BOARD, action_factors=(2, 3, 2))),
     (MLPConfig(**{**MLP, "hidden_sizes": [24, 12]}, norm="batch"), TURNS),
     (MLPConfig(**MLP, norm="batch"), dataclasses.replace(BOARD, action_factors=(2, 3, 2))),
-    (MLPConfig(**MLP, norm="batch", num_channels=6, downsample=8), PICTURE),
+    (MLPConfig(**MLP, norm="batch", encoder="conv", num_channels=6, downsample=8), PICTURE),
     (ResNetConfig(**RESNET, downsample=4, stem="lean"), PICTURE),
     (ResNetConfig(**RESNET, downsample=16, stem="lean"), PICTURE),
     (ResNetConfig(**RESNET, downsample=4, value_prefix_size=5, value_prefix_steps=2), PICTURE),

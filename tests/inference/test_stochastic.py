@@ -34,7 +34,8 @@ from tests.inference.test_local import (
 )
 
 NUM_CODES = 7
-SIZES = {"latent_size": 20, "hidden_sizes": [16], "num_chance_codes": NUM_CODES, **SMALL}
+SIZES = {"latent_size": 20, "hidden_sizes": [16], "transition": "codes", **SMALL}
+SIZES["num_chance_codes"] = NUM_CODES
 CASES = [
     pytest.param(MLPConfig(**SIZES), FLAT, id="one player"),
     pytest.param(MLPConfig(**SIZES), BOARD, id="two players"),
@@ -59,7 +60,9 @@ CASES = [
 ]
 WITH_RESNET = [
     *CASES,
-    pytest.param(ResNetConfig(**RESNET, num_chance_codes=NUM_CODES), TURNS, id="resnet"),
+    pytest.param(
+        ResNetConfig(**RESNET, transition="codes", num_chance_codes=NUM_CODES), TURNS, id="resnet"
+    ),
 ]
 NUM_NODES = 9
 CLOSE = {"rtol": 2e-4, "atol": 2e-5}
@@ -282,7 +285,9 @@ def test_move_nodes_keeps_afterstate_flags() -> None:
         model.recurrent(Selection(row, row, row, row + NUM_NODES))
 
 
-@pytest.mark.parametrize("config", [MLPConfig(**SIZES), ResNetConfig(**RESNET, num_chance_codes=7)])
+@pytest.mark.parametrize(
+    "config", [MLPConfig(**SIZES), ResNetConfig(**RESNET, transition="codes", num_chance_codes=7)]
+)
 def test_bfloat16_is_near_float32(config) -> None:
     network = stochastic(config, BOARD)
     exact, rough = model_of(network), model_of(network, bfloat16=True)
@@ -294,7 +299,11 @@ def test_bfloat16_is_near_float32(config) -> None:
 
 @pytest.mark.parametrize("is_compiled", [True, False])
 def test_the_log_says_whether_networks_run_compiled(caplog, is_compiled) -> None:
-    config = MLPConfig(**SIZES) if is_compiled else ResNetConfig(**RESNET, num_chance_codes=7)
+    config = (
+        MLPConfig(**SIZES)
+        if is_compiled
+        else ResNetConfig(**RESNET, transition="codes", num_chance_codes=7)
+    )
     with caplog.at_level("INFO"):
         evaluator = make_evaluator(
             trained(config, BOARD),

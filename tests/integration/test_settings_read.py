@@ -91,13 +91,13 @@ ELSEWHERE = {
     "LearnerConfig.huber_threshold",
     "MLPConfig.embedding_size",
     "MLPConfig.observes_mask",
-    "MLPConfig.relative_scales",
+    "MLPConfig.compatibility",
+    "ResNetConfig.compatibility",
     "LearnerConfig.policy_temperature",  # with seats: tests/seats/test_update.py
     "LearnerConfig.afterstate_value_loss_weight",  # by the objective for chance codes
     "LearnerConfig.chance_loss_weight",
     "LearnerConfig.commitment_loss_weight",
     "MLPConfig.downsample",  # by the encoders of images: tests/network
-    "MLPConfig.frame_differences",
     "MLPConfig.view_radius",
     "DataConfig.komi_tolerance",  # with recorded data: tests/data
     "DataConfig.clip_actions",
@@ -143,7 +143,6 @@ def watch(section: Any, seen: set[str]) -> None:
             checks = caller.startswith("muzero.config.") and caller not in (
                 "muzero.config.supports",
                 "muzero.config.league",
-                "muzero.config.legacy",
             )
             if caller.startswith(("muzero.", "mcts.", "reanalyze.")) and not checks:
                 seen.add(f"{schema.__name__}.{name}")
@@ -195,7 +194,7 @@ def test_every_setting_is_read_in_a_run(tmp_path: Path, monkeypatch: pytest.Monk
 def test_every_setting_of_residual_networks_is_read() -> None:
     seen: set[str] = set()
     spec = NetworkSpec(observation_shape=(2, 3, 3), num_actions=9, is_binary=True)
-    for variant in ({"projection_size": 4}, {"value_prefix_size": 4}, {"transition_size": 4}):
+    for variant in ({"projection_size": 4}, {"value_prefix_size": 4}, {"transition": "frames"}):
         config = ResNetConfig(num_channels=4, num_blocks=1, **variant)
         watch(config, seen)
         make_network(config, spec, 0)

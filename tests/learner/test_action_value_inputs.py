@@ -21,14 +21,15 @@ from tests.learner.test_action_values import GAMMA, SIZE, STATES, batch_of, chai
 MASKS = np.array([[1, 1, 1], [1, 1, 0], [1, 0, 0], [0, 0, 0]], np.bool_)
 
 
-def learner_of(num_steps=100, imagination=1.0, **settings):
+def learner_of(num_steps=100, imagination=1.0, *, relative_scales=False, **settings):
+    settings["compatibility"] = [] if relative_scales else ["absolute_scales"]
     spec = NetworkSpec(observation_shape=(3,), num_actions=3)
     network = make_network(MLPConfig(action_values=True, hidden_sizes=[32], **settings), spec, 0)
     config = LearnerConfig(
         learning_rate=1e-2,
         average_decay=0.8,
         target_network_interval=2,
-        novelty_bonus=0.5 * settings.get("relative_scales", False),
+        novelty_bonus=0.5 * relative_scales,
         imagination_weight=imagination,
         batch_size=SIZE,
         num_unroll_steps=1,

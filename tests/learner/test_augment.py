@@ -94,7 +94,7 @@ def test_learner_augments_only_when_configured(make_batch):
     ("network", "shape", "reason"),
     [
         (MLPConfig(), (5,), "not images"),
-        (MLPConfig(num_chance_codes=2), (2, 9, 7), "network.num_chance_codes"),
+        (MLPConfig(transition="codes", num_chance_codes=2), (2, 9, 7), "network.num_chance_codes"),
     ],
 )
 def test_unsupported_observations_or_networks_are_rejected(network, shape, reason):

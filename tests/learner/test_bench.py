@@ -18,7 +18,11 @@ SCRIPTS = Path(__file__).parents[2] / "scripts"
 
 @pytest.mark.parametrize(
     "config",
-    [MLPConfig(), MLPConfig(num_chance_codes=4), ResNetConfig(num_channels=4, num_blocks=1)],
+    [
+        MLPConfig(),
+        MLPConfig(transition="codes", num_chance_codes=4),
+        ResNetConfig(num_channels=4, num_blocks=1),
+    ],
 )
 def test_baseline_matches_the_learner(config: NetworkConfig, make_batch):
     spec = importlib.util.spec_from_file_location(

@@ -21,6 +21,7 @@ NUM_CODES = 5
 CONFIG = MLPConfig(
     latent_size=8,
     hidden_sizes=[12],
+    transition="codes",
     num_chance_codes=NUM_CODES,
     value_support_max=2.0,
     value_support_size=9,

@@ -75,6 +75,7 @@ def codes_of(network: StochasticNetwork) -> torch.Tensor:
 @pytest.fixture(scope="module", params=[1, 2])
 def network(request) -> StochasticNetwork:
     config = MLPConfig(
+        transition="codes",
         num_chance_codes=16,
         latent_size=16,
         hidden_sizes=[32],

@@ -22,10 +22,10 @@ SIZE, STEPS, FEATURES = 37, 3, 5
 CONTINUOUS, CHOICES = ActionSpec(num_coordinates=3), ActionSpec(choices=(2, 3))
 NUM_OUTPUTS = {PLAIN: 4, CONTINUOUS: 6, CHOICES: 5}
 NETWORKS = [
-    (PLAIN, {}),
-    (PLAIN, {"observes_mask": True, "relative_scales": True}),
+    (PLAIN, {"compatibility": ["absolute_scales"]}),
+    (PLAIN, {"observes_mask": True}),
     (CHOICES, {"hidden_sizes": [20]}),
-    (CONTINUOUS, {"relative_scales": True}),
+    (CONTINUOUS, {"compatibility": ["absolute_scales"]}),
     (CONTINUOUS, {"hidden_sizes": [150, 8, 33]}),
 ]
 

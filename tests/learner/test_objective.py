@@ -107,7 +107,7 @@ def test_new_family_resumes_and_skips_steps_with_its_statistics(make_batch, make
         ("experiment=tictactoe", False),
         ("experiment=tictactoe learner.next_observations=true", True),
         ("experiment=tictactoe learner.latent_loss_weight=1", True),
-        ("experiment=tictactoe network.num_chance_codes=2", True),
+        ("experiment=tictactoe network.transition=codes", True),
         ("experiment=tictactoe network=resnet_frames", True),
         ("experiment=2048", True),
         ("experiment=2048_rules", False),

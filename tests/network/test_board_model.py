@@ -16,7 +16,14 @@ SPEC = NetworkSpec(
     num_players=2,
     return_bounds=(-1.0, 1.0),
 )
-CONFIG = ResNetConfig(num_channels=4, num_blocks=1, transition_size=4, scan_size=2, region_planes=2)
+CONFIG = ResNetConfig(
+    num_channels=4,
+    num_blocks=1,
+    transition="frames",
+    transition_size=4,
+    scan_size=2,
+    region_planes=2,
+)
 FRAMES = torch.rand(13, 3, 3, 4, generator=torch.Generator().manual_seed(0)) < 0.5
 ACTIONS = torch.arange(13)
 

@@ -25,9 +25,9 @@ def make(**settings):
     return make_network(MLPConfig(num_channels=8, **settings), spec, seed=0)
 
 
-@pytest.mark.parametrize(("frame_differences", "gain"), [(True, STILL_GAIN), (False, None)])
-def test_setting_reduces_a_static_image_to_its_faint_copy(frame_differences, gain):
-    conv = make(frame_differences=frame_differences).stem[0].conv
+@pytest.mark.parametrize(("encoder", "gain"), [("motion", STILL_GAIN), ("conv", None)])
+def test_setting_reduces_a_static_image_to_its_faint_copy(encoder, gain):
+    conv = make(encoder=encoder).stem[0].conv
     image = torch.rand(1, 1, 32, 32)
     weight = conv.weight.sum(1, keepdim=True) if gain is None else gain * conv.weight[:, 1:]
     expected = F.conv2d(image, weight, conv.bias, conv.stride, conv.padding)
@@ -35,7 +35,7 @@ def test_setting_reduces_a_static_image_to_its_faint_copy(frame_differences, gai
 
 
 def test_folding_batch_norm_keeps_the_latent_states():
-    network, observation = make(frame_differences=True, norm="batch"), torch.rand(8, 2, 32, 32)
+    network, observation = make(encoder="motion", norm="batch"), torch.rand(8, 2, 32, 32)
     network.represent(observation)  # moves the running statistics
     expected = network.eval().represent(observation)
     torch.testing.assert_close(folded(network).represent(observation), expected, atol=1e-4, rtol=0)

@@ -92,7 +92,10 @@ def test_untrained_policy_is_uniform_and_weights_can_be_averaged(
     num_chance_codes: int,
 ) -> None:
     """Embeddings are linear in the parameters, so averaging parameters averages embeddings."""
-    config = MLPConfig(latent_size=10, hidden_sizes=[16], num_chance_codes=num_chance_codes)
+    transition = "codes" if num_chance_codes else "latent"
+    config = MLPConfig(
+        latent_size=10, hidden_sizes=[16], transition=transition, num_chance_codes=num_chance_codes
+    )
     spec = NetworkSpec(observation_shape=(7,), num_actions=24, action_factors=FACTORS)
     first, second = make_network(config, spec, seed=1), make_network(config, spec, seed=2)
     output = first.initial_inference(torch.randn(3, 7))

@@ -50,7 +50,7 @@ def same_weights(first, second):
 
 def test_table_covers_the_choices_of_the_settings():
     assert {name for model in MODELS for name in model.encoders} == set(ENCODERS)
-    assert {model.transition for model in MODELS} == set(TRANSITIONS)
+    assert {model.transition for model in MODELS} == set(TRANSITIONS) - {"auto"}
 
 
 @pytest.mark.parametrize("backbone", [MLPConfig, ResNetConfig])
@@ -87,24 +87,29 @@ def test_every_combination_builds_its_class_or_gets_advice_that_works(backbone):
 
 
 @pytest.mark.parametrize(
-    ("backbone", "spec", "new", "old"),
+    ("config", "advice"),
     [
-        (MLPConfig, PIXELS, {"encoder": "auto"}, {"num_channels": 32}),
-        (MLPConfig, PIXELS, {"encoder": "flat", "num_channels": 8}, {}),
-        (MLPConfig, PIXELS, {"encoder": "motion"}, {"num_channels": 32, "frame_differences": True}),
-        (MLPConfig, BOARD, {"encoder": "grid"}, {"num_channels": 32, "global_pooling": True}),
-        (MLPConfig, VECTOR, {"transition": "codes"}, {"num_chance_codes": 32}),
-        (MLPConfig, BOARD, {"transition": "frames"}, {"transition_size": 64}),
-        (MLPConfig, BOARD, {"transition": "latent", "transition_size": 8}, {}),
-        (ResNetConfig, BOARD, {"transition": "frames"}, {"transition_size": 24}),
-        (ResNetConfig, BOARD, {"transition": "latent", "num_chance_codes": 8}, {}),
+        (MLPConfig(num_channels=8), "encoder=conv"),
+        (MLPConfig(num_chance_codes=8), "transition=codes"),
+        (ResNetConfig(num_chance_codes=8), "transition=codes"),
+        (ResNetConfig(transition_size=8), "transition=frames"),
     ],
 )
-def test_choice_builds_the_network_of_the_older_settings(backbone, spec, new, old):
-    first, second = (make_network(backbone(**each, **SMALL), spec, 1).eval() for each in (new, old))
-    assert type(first) is type(second) and same_weights(first, second)
-    observation = torch.rand(2, *spec.observation_shape)
-    assert torch.equal(first.represent(observation), second.represent(observation))
+def test_width_selects_no_model_and_names_the_setting_that_does(config, advice):
+    with pytest.raises(ValueError, match=f"a width selects no model; add network.{advice}"):
+        make_network(config, BOARD, 0)
+
+
+@pytest.mark.parametrize(
+    ("plain", "idle"),
+    [
+        ({"encoder": "flat"}, {"num_channels": 8}),
+        ({"transition": "latent"}, {"transition_size": 8, "num_chance_codes": 8}),
+    ],
+)
+def test_named_model_ignores_the_widths_of_others(plain, idle):
+    first = make_network(MLPConfig(**plain, **SMALL), BOARD, 1)
+    assert same_weights(first, make_network(MLPConfig(**plain, **idle, **SMALL), BOARD, 1))
 
 
 @pytest.mark.parametrize(
@@ -123,7 +128,6 @@ def test_encoder_follows_from_the_observation(shape, facts, plain, with_budget):
     spec = NetworkSpec(observation_shape=shape, num_actions=2, **facts)
     assert choose_encoder(MLPConfig(encoder="auto"), spec) == plain
     assert suited_encoder(shape, spec.num_stacked_frames, has_budget=True) == with_budget
-    assert choose_encoder(MLPConfig(), spec) == "flat"  # as saved runs were trained
 
 
 def test_plain_gym_gives_an_image_convolutions():

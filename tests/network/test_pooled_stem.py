@@ -26,7 +26,7 @@ def test_a_channel_can_detect_an_object_anywhere_and_report_its_column():
 
 
 def test_search_computes_what_the_network_does_after_a_weight_update():
-    config = MLPConfig(num_channels=8, global_pooling=True, norm="batch")
+    config = MLPConfig(num_channels=8, encoder="grid", norm="batch")
     model = LocalModel(make_network(config, GRID, 0), batch_size=4, num_nodes=1, discount=0.9)
     network = make_network(config, GRID, 1).eval()
     torch.nn.init.normal_(network.prediction_output.weight)
@@ -37,7 +37,7 @@ def test_search_computes_what_the_network_does_after_a_weight_update():
 
 
 def test_pooling_without_channels_gets_the_default():
-    assert make_network(MLPConfig(global_pooling=True), GRID, 0).stem.num_outputs == 32
+    assert make_network(MLPConfig(encoder="grid"), GRID, 0).stem.num_outputs == 32
 
 
 def test_egocentric_view_is_the_window_around_each_unique_object():

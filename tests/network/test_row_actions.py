@@ -82,4 +82,4 @@ def test_action_planes_are_linear_if_continuous_and_one_hot_if_multi_discrete() 
 def test_chance_codes_require_discrete_actions(config: NetworkConfig) -> None:
     spec = NetworkSpec(observation_shape=(3, 8, 8), num_actions=6, actions=BOX)
     with pytest.raises(ValueError, match=r"num_chance_codes is 4; .* by env.action_bins"):
-        make_network(replace(config, num_chance_codes=4), spec, 0)
+        make_network(replace(config, transition="codes", num_chance_codes=4), spec, 0)

@@ -9,7 +9,7 @@ from muzero.network.step_norm import StepNorm1d, StepNorm2d, shared_statistics
 
 KINDS = {
     "mlp": MLPConfig(norm="batch", hidden_sizes=[32, 24]),
-    "mlp with pictures": MLPConfig(norm="batch", num_channels=4, downsample=8),
+    "mlp with pictures": MLPConfig(norm="batch", encoder="conv", num_channels=4, downsample=8),
     "resnet": ResNetConfig(norm="batch", num_channels=8, num_blocks=1),
 }
 

@@ -11,12 +11,22 @@ from tests.network.small import moved
 
 NUM_CODES = 6
 CONFIGS = {
-    "mlp": MLPConfig(latent_size=10, hidden_sizes=[16], num_chance_codes=NUM_CODES),
+    "mlp": MLPConfig(
+        latent_size=10, hidden_sizes=[16], transition="codes", num_chance_codes=NUM_CODES
+    ),
     "residual mlp": MLPConfig(
-        latent_size=10, hidden_sizes=[16, 12], num_chance_codes=NUM_CODES, residual_dynamics=True
+        latent_size=10,
+        hidden_sizes=[16, 12],
+        transition="codes",
+        num_chance_codes=NUM_CODES,
+        residual_dynamics=True,
     ),
     "resnet": ResNetConfig(
-        num_channels=4, num_blocks=1, head_hidden_size=8, num_chance_codes=NUM_CODES
+        num_channels=4,
+        num_blocks=1,
+        head_hidden_size=8,
+        transition="codes",
+        num_chance_codes=NUM_CODES,
     ),
 }
 
@@ -82,7 +92,7 @@ def test_untrained_encoder_gives_outcomes_different_codes() -> None:
     apart = []
     for seed in range(10):
         spec = NetworkSpec(observation_shape=(40,), num_actions=2)
-        config = MLPConfig(hidden_sizes=[32], num_chance_codes=16)
+        config = MLPConfig(hidden_sizes=[32], transition="codes", num_chance_codes=16)
         network = make_network(config, spec, seed)
         assert isinstance(network, StochasticNetwork)
         before = (torch.arange(40) % 3 == 0).float().expand(8, 40)
@@ -170,7 +180,7 @@ def test_one_step_takes_the_most_likely_code(name: str) -> None:
 def test_single_code_is_rejected() -> None:
     with pytest.raises(ValueError, match=r"network\.num_chance_codes is 1; use at least 2"):
         make_network(
-            MLPConfig(num_chance_codes=1),
+            MLPConfig(transition="codes", num_chance_codes=1),
             NetworkSpec(observation_shape=(3,), num_actions=2),
             seed=0,
         )

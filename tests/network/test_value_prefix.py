@@ -144,7 +144,7 @@ def test_single_rewards_are_learned_from_sums() -> None:
     ("settings", "spec", "message"),
     [
         ({}, {"num_players": 2}, "rewards of one player"),
-        ({"num_chance_codes": 4}, {}, "set network.transition=latent, or .*prefix_size=0"),
+        ({"transition": "codes"}, {}, "set network.transition=latent, or .*prefix_size=0"),
         ({"value_prefix_steps": 0}, {}, "at least 1"),
     ],
 )

@@ -120,7 +120,7 @@ def test_evaluation_noise_is_used_and_reproducible_by_seed():
 
 def test_predicted_line_excludes_chance_outcomes():
     """With chance codes, outcome nodes alternate with actions and also have indices."""
-    episode = make_episode("PlayCorridor-v0", Corridor, "network.num_chance_codes=32")
+    episode = make_episode("PlayCorridor-v0", Corridor, "network.transition=codes")
     episode.change(episode.version, step=5, num_simulations=40)
     episode.advance(episode.version)
     tree, line = episode.analysis.tree, episode.view()["analysis"]["line"]

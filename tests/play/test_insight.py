@@ -104,7 +104,7 @@ def test_illegal_predicted_moves_are_marked():
 
 @pytest.mark.parametrize("game", ["connect_four", "tictactoe"])
 def test_chance_outcome_is_not_a_move_in_deterministic_game(game):
-    session = make_session(f"env={game}", "network=mlp", "network.num_chance_codes=32", side="both")
+    session = make_session(f"env={game}", "network=mlp", "network.transition=codes", side="both")
     session.change(session.version, step=5, num_simulations=150)
     tree = session.analyse(session.version).tree
     (first,) = (move["line"] for move in root_moves(session, session.position) if move["best"])

@@ -15,6 +15,7 @@ SMALL = (
     "selfplay.num_games=6",
     "network.hidden_sizes=[16]",
     "network.latent_size=16",
+    "network.transition=codes",
     "network.num_chance_codes=5",
     "replay.min_size=32",
     "runtime.overlap=false",

@@ -9,7 +9,6 @@ from safetensors.torch import load_file
 
 import muzero
 from muzero.config.checks.effect import warnings
-from muzero.config.legacy import transition_of
 from muzero.config.store import load_config
 from muzero.config.validate import check
 from muzero.envs.registry import make_env, make_spec
@@ -61,7 +60,7 @@ def builder(command):
         ("experiment=gomoku network.num_dynamics_blocks=1", "resnet", "latent"),
         ("experiment=mancala", "mlp", "changes"),
         ("experiment=connect_four", "resnet", "changes"),
-        ("experiment=connect_four network.num_chance_codes=4", "resnet", "codes"),
+        ("experiment=connect_four network.transition=codes", "resnet", "codes"),
         ("experiment=othello", "resnet", "changes"),
         ("experiment=othello_frames", "resnet", "frames"),
         ("experiment=hex", "resnet", "changes"),
@@ -72,7 +71,7 @@ def builder(command):
 )
 def test_network_follows_from_the_game_and_the_command(command, kind, transition):
     config = adapted(command)
-    assert (config.network.kind, transition_of(config.network)) == (kind, transition)
+    assert (config.network.kind, config.network.built_transition) == (kind, transition)
     assert config.search.normalization == "siblings" and warnings(config, num_players=2) == []
 
 
@@ -253,8 +252,8 @@ def test_warm_start_keeps_the_model_of_a_game_of_counts(tmp_path, given):
     source = muzero.train(*settings, given, f"run_dir={tmp_path / 'source'}")
     saved = load_config(source.folder).network
     network = adapted(f"{MANCALA} init_from={source.folder}").network
-    assert (transition_of(network), network.hidden_sizes) == (
-        transition_of(saved),
+    assert (network.built_transition, network.hidden_sizes) == (
+        saved.transition,
         saved.hidden_sizes,
     )
 

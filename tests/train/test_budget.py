@@ -61,7 +61,7 @@ def test_images_get_a_convolutional_encoder(monkeypatch, side, pools):
         latent, "make_spec", lambda env: replace(make_spec(env), frame_shape=(3, side, side))
     )
     config = fitted(*CARTPOLE, "replay.max_env_steps=5000")
-    assert config.network.num_channels > 0 and config.network.global_pooling == pools
+    assert config.network.num_channels > 0 and (config.network.encoder == "grid") == pools
     assert config.learner.value_loss == "squared_error" and warnings(config) == []
 
 
@@ -71,7 +71,7 @@ def test_stacked_images_get_frame_differences(monkeypatch, num_frames):
         latent, "make_spec", lambda env: replace(make_spec(env), frame_shape=(3, 64, 64))
     )
     config = fitted(*CARTPOLE, "replay.max_env_steps=5000", f"env.num_stacked_frames={num_frames}")
-    assert config.network.frame_differences == (num_frames > 1) and warnings(config) == []
+    assert (config.network.encoder == "motion") == (num_frames > 1) and warnings(config) == []
 
 
 def test_explicit_settings_take_precedence():

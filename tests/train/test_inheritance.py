@@ -141,7 +141,7 @@ def test_a_recipe_keeps_its_own_settings(source, tmp_path, caplog):
 
 
 def test_a_source_without_an_interface_passes_on_its_preprocessing(tmp_path):
-    old = start(tmp_path / "a", *OVEN, "env.preprocessing=dtype")
+    old = start(tmp_path / "a", *OVEN, "env.compatibility=[scales_by_dtype]")
     (tmp_path / "a" / "config.yaml").unlink()
     save_config(replace(old, env=replace(old.env, interface=None)), tmp_path / "a")
     start(tmp_path / "b", *OVEN, "env.kwargs.pay=3.0", f"init_from={tmp_path / 'a'}")

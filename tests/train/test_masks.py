@@ -79,14 +79,14 @@ def test_loaded_agent_sees_the_mask(space):
 
 def test_task_without_masks_gets_no_mask_input():
     network = resolved(["env=gym", "env.id=CartPole-v1", "replay.min_size=32"]).network
-    assert (network.observes_mask, network.relative_scales) == (False, True)
+    assert (network.observes_mask, network.compatibility) == (False, [])
 
 
 @pytest.mark.slow
 def test_warm_start_and_offline_data_decide_on_the_mask_input(tmp_path):
     first, older = (
         tmp_path / "first",
-        ("network.observes_mask=false", "network.relative_scales=false"),
+        ("network.observes_mask=false", "network.compatibility=[absolute_scales]"),
     )
     muzero.train(
         *command(
@@ -94,7 +94,8 @@ def test_warm_start_and_offline_data_decide_on_the_mask_input(tmp_path):
         )
     )
     network = resolved(command(f"init_from={first}")).network
-    assert network.action_values and not (network.observes_mask or network.relative_scales)
+    assert network.action_values and not network.observes_mask
+    assert network.compatibility == ["absolute_scales"]
     data = f"data.paths=[{first}]", "data.offline=true", "algorithm=action_values"
     assert resolved(command(*data)).network.observes_mask
 

@@ -12,7 +12,7 @@ import muzero
     [
         (["network.value_support_size=4"], "network.value_support_size"),
         (["network.hidden_sizes=[]"], "network.hidden_sizes"),
-        (["network.num_chance_codes=1"], "network.num_chance_codes"),
+        (["network.transition=codes", "network.num_chance_codes=1"], "network.num_chance_codes"),
         (["network=resnet", "network.downsample=3"], "network.downsample"),
         (["network=resnet", "network.stem=lean"], "network.stem"),
         (["env=dots_and_boxes", "network.turn_head=false"], "network.turn_head"),
@@ -27,25 +27,3 @@ def test_invalid_network_is_rejected_before_the_runtime_is_built(
     with pytest.raises(ValueError, match=name):
         muzero.train(*settings, f"run_dir={tmp_path / 'run'}")
     assert not (tmp_path / "run").exists()
-
-
-@pytest.mark.parametrize(
-    ("settings", "warns"),
-    [
-        (["env=cartpole", "env.num_stacked_frames=2"], True),
-        pytest.param(
-            ["experiment=pong", "env.num_stacked_frames=1"], True, marks=pytest.mark.atari
-        ),
-        pytest.param(["experiment=pong"], False, marks=pytest.mark.atari),
-    ],
-)
-def test_frame_differences_warn_unless_an_encoder_uses_them(
-    settings, warns, tmp_path, monkeypatch, caplog
-):
-    def stop(*_):
-        raise InterruptedError
-
-    monkeypatch.setattr("muzero.runtime.launch.make_runtime", stop)
-    with pytest.raises(InterruptedError):
-        muzero.train(*settings, "network.frame_differences=true", f"run_dir={tmp_path / 'run'}")
-    assert ("network.frame_differences=true has no effect" in caplog.text) == warns

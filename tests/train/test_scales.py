@@ -32,7 +32,13 @@ def fit_scales(config):
     for rule in (scales.choose_chance, scales.choose_scales):
         settings, reason, *_ = rule(config, task)
         config = with_values(config, settings)
-        text = " ".join([reason, *(f"{name}={x:g}" for name, x in settings.items()), text])
+        text = " ".join(
+            [
+                reason,
+                *(f"{k}={x if type(x) is str else format(x, 'g')}" for k, x in settings.items()),
+                text,
+            ]
+        )
     return config, text
 
 
@@ -181,7 +187,7 @@ def test_repeat_search_is_announced_and_has_a_control_of_equal_length(caplog, mo
         (False, [], 0),
         (True, ["env.stochastic=false"], 0),
         (False, ["env.stochastic=true"], 32),
-        (True, ["network.num_chance_codes=8"], 8),
+        (True, ["network.transition=codes", "network.num_chance_codes=8"], 8),
         (True, ["selfplay.reuse_subtree=true"], 0),  # incompatible with chance codes
         (True, ["env.reward_scale=1", "search.min_value_range=0.1"], 32),
     ],
@@ -192,8 +198,8 @@ def test_chance_codes_are_enabled_for_stochastic_transitions(is_slippery, settin
     run, reason = fit_scales(fit_discount(config, 100))
     assert run.network.num_chance_codes == number
     assert run.env.stochastic is (number > 0)
-    assert (f"network.num_chance_codes={number}" in reason) == (number > 0)
-    obstacle = "not learned, since network.num_chance_codes is 32, and selfplay.reuse"
+    assert (run.network.transition == "codes") == (number > 0)
+    obstacle = "not learned, since network.transition is 'codes', and selfplay.reuse"
     assert (obstacle in reason) == ("selfplay.reuse_subtree=true" in settings)
     assert problems(run) == []
     # Expectations over chance outcomes are learned without the transform.

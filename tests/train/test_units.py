@@ -129,7 +129,7 @@ def test_badly_scaled_observations_become_bits(names, settings):
         ("plain", "algorithm=latent"),
         ("pixels", "algorithm=action_values"),
         ("planes", "env.normalize_observations=false"),
-        ("planes", "env.preprocessing=dtype"),
+        ("planes", "env.compatibility=[scales_by_dtype]"),
     ],
 )
 def test_ordinary_observations_and_explicit_settings_are_kept(names, setting):

@@ -3,10 +3,9 @@
 from collections.abc import Iterator
 from dataclasses import fields
 
-from muzero.config.checks.model import Unused
+from muzero.config.checks.model import Unused, possible_encoders
 from muzero.config.checks.problem import Problem
 from muzero.config.dependent import SUPPORTS
-from muzero.config.legacy import encoder_of
 from muzero.config.networks import MLPConfig
 from muzero.config.replay import ReanalyzeConfig
 from muzero.config.schema import Config
@@ -46,8 +45,7 @@ def unused(config: Config) -> Unused:
     if isinstance(network, MLPConfig):
         if network.memory == "none":
             yield ("network.latent_size",), "action values use it only for network.memory"
-        possible = {encoder_of(network, default) for default in ("flat", "conv")}
-        if network.memory != "none" or possible.isdisjoint(("conv", "motion")):
+        if network.memory != "none" or possible_encoders(network).isdisjoint(("conv", "motion")):
             yield (
                 ("network.norm",),
                 "action values use it only in the conv and motion encoders, without network.memory",

@@ -2,8 +2,7 @@
 
 from collections.abc import Iterator
 
-from muzero.config.legacy import FRAMES_SETTINGS, encoder_of, transition_of
-from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig, ResNetConfig
+from muzero.config.networks import FRAMES_SETTINGS, MLPConfig, ResNetConfig
 from muzero.config.schema import Config
 
 Unused = Iterator[tuple[tuple[str, ...], str]]
@@ -15,16 +14,14 @@ _READ_WITH = {
     ("learner.afterstate_value_loss_weight", "learner.commitment_loss_weight"): ("codes",),
     ("network.num_chance_codes",): ("codes",),
     ("learner.chance_loss_weight",): ("codes", "mlp frames"),
-    ("network.global_pooling",): ("mlp", "changes"),
     ("network.pooled_legality", "network.pooled_transition", "network.plane_sums"): ("changes",),
-    ("network.move_head", "learner.unroll_fraction"): ("changes",),
+    ("network.move_head", "network.global_pooling", "learner.unroll_fraction"): ("changes",),
     ("learner.legal_loss_weight", "learner.decay_transition"): ("changes",),
 }
 """The transitions, backbones or pairs of them that use each setting."""
 _READ_BY = {
     "network.num_channels": ("conv", "motion", "glimpse", "grid"),
     "network.downsample": ("conv", "motion", "glimpse"),
-    "network.global_pooling": ("grid",),
     "network.view_radius": ("grid",),
 }
 """The encoders that use each setting."""
@@ -32,12 +29,10 @@ _READ_BY = {
 
 def unused_by_model(config: Config) -> Unused:
     """Yields the settings that the backbone, encoder and transition do not use, with the reason."""
-    network, transition = config.network, transition_of(config.network)
+    network, transition = config.network, config.network.built_transition
     model = {network.kind, transition, f"{network.kind} {transition}"}
-    # The presets of games with chance set the default number, whatever the model.
-    is_preset = "mlp frames" in model and network.num_chance_codes == NUM_CHANCE_CODES
     for names, readers in _READ_WITH.items():
-        if model.isdisjoint(readers) and not (is_preset and "network.num_chance_codes" in names):
+        if model.isdisjoint(readers):
             yield names, f"network.transition is {transition}"
     if isinstance(network, MLPConfig):
         yield from _unused_by_encoder(network, config.env.num_stacked_frames)
@@ -52,9 +47,13 @@ def unused_by_model(config: Config) -> Unused:
         )
 
 
+def possible_encoders(network: MLPConfig) -> set[str]:
+    """Returns the encoders that the network may get, without knowing the observations."""
+    return {"flat", "conv"} if network.encoder == "auto" else {network.encoder}
+
+
 def _unused_by_encoder(network: MLPConfig, num_frames: int) -> Unused:
-    # Without the observation, `flat` and `conv` may both be possible.
-    possible = {encoder_of(network, default) for default in ("flat", "conv")}
+    possible = possible_encoders(network)
     for name, encoders in _READ_BY.items():
         if possible.isdisjoint(encoders):
             yield (name,), f"network.encoder is {' or '.join(sorted(possible))}"

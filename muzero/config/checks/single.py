@@ -42,12 +42,11 @@ def field_problems(config: Any, prefix: str = "") -> Iterator[Problem]:
     """
     for name, value, field in settings(config, prefix):
         choices, limits = choices_of(field), range_of(field)
-        if choices and value is not None and value not in choices:
-            yield _no_choice(name, value, choices)
-        if limits is not None:
-            numbers = value if isinstance(value, list) else [value]
-            if any(number is not None and not limits.holds(number) for number in numbers):
-                yield Problem(name, f"is {value}", f"it must be {limits}")
+        values = [x for x in (value if isinstance(value, list) else [value]) if x is not None]
+        if choices:
+            yield from (_no_choice(name, each, choices) for each in values if each not in choices)
+        if limits is not None and not all(map(limits.holds, values)):
+            yield Problem(name, f"is {value}", f"it must be {limits}")
 
 
 def _no_choice(name: str, value: Any, choices: tuple[str, ...]) -> Problem:

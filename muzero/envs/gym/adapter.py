@@ -15,7 +15,7 @@ import numpy as np
 import numpy.typing as npt
 from gymnasium.spaces import flatdim
 
-from muzero.config.environments import GymConfig
+from muzero.config.environments import JOINT_MASKS, GymConfig
 from muzero.envs.base import IS_ALLOWED, BoolArray, check_size
 from muzero.envs.gym.actions import MOST_JOINT, GymActions
 from muzero.envs.gym.creation import describe_error, make_gym
@@ -107,7 +107,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
             self.actions = GymActions(config.id, action_space, bins, most_counted=MOST_JOINT)
         self.num_actions = self.actions.num_actions
         masks = self.actions.masks
-        masks.layout, masks.prefers_joint = config.mask_layout, config.interface is None
+        masks.layout = config.mask_layout
+        masks.prefers_joint = JOINT_MASKS in config.compatibility
         masks.warns = index == 0  # warn once per batch
         masks.is_reordered = key_order(action_space) != key_order(env.action_space)
         if config.interface is None:  # the converters take many times the memory of a frame

@@ -10,7 +10,7 @@ import numpy as np
 import numpy.typing as npt
 from gymnasium import Space, spaces
 
-from muzero.config.environments import GymConfig
+from muzero.config.environments import FEW_CHANNELS, FLOAT_BOOLEANS, SCALES_BY_DTYPE, GymConfig
 from muzero.envs.interface import reading_interface, saved_interface
 from muzero.envs.layout import FrameLayout, ObservationPart
 from muzero.envs.normalization import Moments, Normalizer, Tolerance, rescaling, statistics
@@ -84,12 +84,11 @@ class GymFrames:
                 f"observations of {space}{action} become {len(low)} features, as "
                 "gymnasium.wrappers.FlattenObservation makes them"
             )
-        # Runs saved without `env.interface` stored boolean Boxes as floats.
-        byte_types = (np.uint8, np.bool_) if saved_interface(config) else (np.uint8,)
+        byte_types = (np.uint8,) if FLOAT_BOOLEANS in config.compatibility else (np.uint8, np.bool_)
         saved = saved_interface(config) if saved is None else saved
         are_bytes = all(_is_discrete(part, byte_types) for _, part in self.leaves)
         offset, divisor = _scaling(low, high)
-        if config.preprocessing == "dtype" and self.box_shape is not None:
+        if SCALES_BY_DTYPE in config.compatibility and self.box_shape is not None:
             offset, divisor = np.zeros_like(low), np.full_like(low, 255.0 if are_bytes else 1.0)
         # Keep uint8, at a quarter of the memory, if the network can scale it by one factor.
         stay = are_bytes and not offset.any() and bool((divisor == divisor[0]).all())
@@ -289,10 +288,10 @@ class GymFrames:
     ) -> bool:
         if config.channels in ("first", "last"):
             return config.channels == "last"
-        if config.preprocessing == "dtype":
+        if SCALES_BY_DTYPE in config.compatibility:
             return are_bytes and shape[2] in (1, 3, 4)
         is_shortest = shape[2] < min(shape[:2])
-        if config.channels == "auto":
+        if FEW_CHANNELS in config.compatibility:
             is_last = is_shortest and shape[2] <= 4
         elif is_known:
             return True

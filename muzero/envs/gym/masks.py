@@ -38,8 +38,7 @@ class MaskReader:
         self.layout: str | None = None
         """`env.mask_layout`."""
         self.prefers_joint = False
-        """Without a layout, read ambiguous masks (except sb3-contrib's) as joint, like older runs.
-        """
+        """Without a layout, read ambiguous masks (except sb3-contrib's) as joint."""
         self.warns = True
         """Whether the next ambiguous mask is logged."""
         self.needs_layout = False

@@ -10,7 +10,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.config.networks import CustomNetworkConfig, MLPConfig, NetworkConfig
+from muzero.config.networks import ABSOLUTE_SCALES, CustomNetworkConfig, MLPConfig, NetworkConfig
 from muzero.network.action_values.critics import ContinuousCritic, Critic, DiscreteCritic
 from muzero.network.action_values.ensemble import EnsembleMLP
 from muzero.network.action_values.moments import RunningMoments
@@ -230,7 +230,7 @@ def build(
         hidden_sizes=config.hidden_sizes,
         embedding_size=config.embedding_size,
         observes_mask=bool(config.observes_mask),
-        relative_scales=bool(config.relative_scales),
+        relative_scales=ABSOLUTE_SCALES not in config.compatibility,
     )
 
 

@@ -1,6 +1,5 @@
 """The rule by which the encoder follows from the observation."""
 
-from muzero.config.legacy import encoder_of
 from muzero.config.networks import MLPConfig
 from muzero.network.base import NetworkSpec
 from muzero.network.structured import StructuredSpec
@@ -39,16 +38,15 @@ def suited_encoder(
 
 
 def choose_encoder(config: MLPConfig, spec: NetworkSpec) -> str:
-    """Returns the encoder that `config` names, or the one that suits `spec` if it names none."""
-    default = "flat"
+    """Returns the encoder that `config` names, or the one that suits `spec` for `auto`."""
+    if config.encoder != "auto":
+        return config.encoder
     if config.transition == "changes":  # it reads the numbers of any array as they are
-        return encoder_of(config, default)
+        return "flat"
     if has_image_parts(config, spec):
-        default = "conv"
-    elif config.encoder == "auto":
-        is_board = spec.num_players > 1 or spec.is_binary
-        default = suited_encoder(spec.observation_shape, spec.num_stacked_frames, is_board=is_board)
-    return encoder_of(config, default)
+        return "conv"
+    is_board = spec.num_players > 1 or spec.is_binary
+    return suited_encoder(spec.observation_shape, spec.num_stacked_frames, is_board=is_board)
 
 
 def is_packed(spec: NetworkSpec) -> bool:

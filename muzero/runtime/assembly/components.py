@@ -12,7 +12,6 @@ from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair, split_rows
 from muzero.config.algorithms import Algorithm, algorithm_of
 from muzero.config.discount import fit_discount
-from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
@@ -259,7 +258,7 @@ class Builder:
 
     def _conversion_check(self, *, stops: bool = False) -> ConversionCheck | None:
         """Returns the check of the description that the network reads observations through."""
-        if transition_of(self.config.network) != "changes":
+        if self.config.network.transition != "changes":
             return None
         return ConversionCheck(
             self.spec, has_learned_model=self.config.search.dynamics == "learned", stops=stops

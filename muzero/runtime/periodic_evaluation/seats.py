@@ -112,7 +112,7 @@ def _game(config: Config) -> dict[str, Any]:
     env = config.env
     settings: dict[str, Any] = {"seats": env.seats, "num_stacked_frames": env.num_stacked_frames}
     if isinstance(env, GymConfig):
-        names = ("id", "kwargs", "action_bins", "channels", "preprocessing")
+        names = ("id", "kwargs", "action_bins", "channels", "compatibility")
         return settings | {name: getattr(env, name) for name in names}
     if isinstance(env, OpenSpielConfig):
         from muzero.envs.open_spiel.loading import load_any_game

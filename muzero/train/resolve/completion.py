@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import Any
 
 from muzero.config.environments import GymConfig
-from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.envs.check import copy_problem
 from muzero.envs.check_rewards import check_rewards
@@ -79,6 +78,8 @@ class Completion:
             for rule in RULES:
                 self._apply(rule(self.config, task or TaskDescription()))
             self._normalize()
+        if self.config.network.transition == "auto":
+            self._apply(Choice({"network.transition": "latent"}, "no other model was chosen"))
         if task is not None:
             self._record(task)
             self._save(
@@ -130,7 +131,7 @@ class Completion:
             return None
 
         network = given.network
-        kind = "any" if layout is not None or transition_of(network) == "changes" else None
+        kind = "any" if layout is not None or network.transition == "changes" else None
         named = layout_class(network) or network_layout(network, Layout)
         if named and named.name in all_layouts(Layout) and not issubclass(named, TrackedLayout):
             kind = named.name
@@ -202,7 +203,7 @@ def _needs_probe(config: Config) -> bool:
     if config.env.kind == "atari":
         return config.env.tracker is not None
     if config.data.offline:
-        return transition_of(config.network) == "changes"
-    is_derived = transition_of(config.network) == "changes" or config.network.has_action_values
+        return config.network.transition == "changes"
+    is_derived = config.network.transition == "changes" or config.network.has_action_values
     has_nulls = bool(unset(config, dict.fromkeys(_PROBED)))
     return is_derived or has_nulls or config.env.kind == "open_spiel" or bool(config.init_from)

@@ -27,7 +27,7 @@ from muzero.train.resolve.command import Command, as_overrides, as_text, given_s
 logger = logging.getLogger(__name__)
 
 _OBSERVATION_ENTRIES = ("observation_space", "channels_last", "normalization")
-_FRAME_SETTINGS = ("channels", "preprocessing", "structured_observations", "previous_action")
+_FRAME_SETTINGS = ("channels", "compatibility", "structured_observations", "previous_action")
 """Settings of `env` that define the frames to which the saved layout and statistics apply."""
 _PROBED_SETTINGS = ("targets.discount", "search.min_value_range")
 """Not part of the interface, but values and moves depend on them, so they are not chosen again."""

@@ -4,7 +4,6 @@ from math import ceil, prod
 
 from muzero.config.discount import discount_for
 from muzero.config.environments import AtariConfig
-from muzero.config.legacy import encoder_of
 from muzero.config.networks import SIZES, MLPConfig
 from muzero.config.presets import block
 from muzero.config.schema import Config
@@ -86,7 +85,7 @@ def widths(config: Config, spec: EnvSpec, size: str) -> Settings:
     is_flat = (
         isinstance(network, MLPConfig)
         and network.memory == "none"
-        and encoder_of(network, "flat") == "flat"
+        and network.encoder in ("auto", "flat")
         and (spec.layout is None or not spec.layout.is_packed)
     )
     if not is_flat or prod(spec.observation_shape) > MOST_FEATURES:
@@ -99,7 +98,7 @@ def image_encoder(config: Config, spec: EnvSpec, size: str, stated: set[str]) ->
     from muzero.network.encoders.choice import suited_encoder
 
     network, images = config.network, image_shapes(spec)
-    if not images or not isinstance(network, MLPConfig) or encoder_of(network, "auto") != "auto":
+    if not images or not isinstance(network, MLPConfig) or network.encoder != "auto":
         return {}
     planes, *sides = max(images, key=prod)
     num_frames = spec.num_stacked_frames if network.memory == "none" else 1

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from muzero.config.algorithms import ALGORITHMS, FEATURES
 from muzero.config.checks import action_values, layouts
-from muzero.config.legacy import FRAMES_SETTINGS, transition_of
+from muzero.config.networks import FRAMES_SETTINGS
 from muzero.config.schema import NETWORKS
 from muzero.layouts.base import BaseLayout, Layout, TrackedLayout
 from muzero.train.resolve.command import Command, as_text, given_settings, value_of
@@ -45,7 +45,7 @@ ACTION_VALUES = Requirements(
         **_defaults(*(x for x in action_values.LATENT_ONLY if x not in layouts.IMAGINATION)),
         **_defaults("network.latent_size", "network.num_chance_codes"),
         "network.action_values": (True,),
-        "network.transition": ("latent",),
+        "network.transition": ("auto", "latent"),
         "targets.bootstrap": ("search",),
         "env.stochastic": (False,),
     },
@@ -108,7 +108,7 @@ def why_unmet(command: Command, requirements: Requirements) -> str | None:
     others = _network_settings(config.network.kind)
     if requirements.backbone != "mlp":  # action values may come next
         others |= _network_settings("mlp")
-    if transition_of(config.network) == "changes" or typed.keys() & (own - others):
+    if config.network.transition == "changes" or typed.keys() & (own - others):
         return None
 
     for name in typed:

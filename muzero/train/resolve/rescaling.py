@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from muzero.config.environments import GymConfig
-from muzero.config.legacy import transition_of
-from muzero.config.networks import MLPConfig
+from muzero.config.environments import SCALES_BY_DTYPE, GymConfig
+from muzero.config.networks import ABSOLUTE_SCALES, MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.interface import DERIVED, describe_spec, saved_interface, with_interface
 from muzero.envs.normalization import FLOAT32, ORDER_OF_ONE, Moments, Tolerance
@@ -54,7 +53,7 @@ def fit_normalization(
         return with_statistics(config, frames.normalization(moments)), reason
 
     unchanged = replace(config, env=replace(config.env, normalize_observations=False))
-    if config.env.preprocessing == "dtype" or not frames.rescalable.any():
+    if SCALES_BY_DTYPE in config.env.compatibility or not frames.rescalable.any():
         return unchanged, None
     if (tolerance := tolerance_of(config)) is None:
         return unchanged, None
@@ -102,12 +101,12 @@ def tolerance_of(config: Config) -> Tolerance | None:
     """Returns the inputs that the network can learn from; None if it has no need for units."""
     network, spec = config.network, network_spec(config, make_spec(config.env))
     is_symbolic = spec.state_layout is not None and spec.state_layout.is_symbolic
-    if is_symbolic and transition_of(network) == "changes":
+    if is_symbolic and network.transition == "changes":
         return None
     standardizes = (
         isinstance(network, MLPConfig)
         and network.action_values
-        and network.relative_scales is not False
+        and ABSOLUTE_SCALES not in network.compatibility
         and not reads_parts(network, spec)
         and choose_encoder(network, spec) == "flat"
     )

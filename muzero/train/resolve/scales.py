@@ -9,8 +9,6 @@ import math
 
 from muzero.config.discount import fit_discount
 from muzero.config.environments import GymConfig
-from muzero.config.legacy import transition_of
-from muzero.config.networks import NUM_CHANCE_CODES
 from muzero.config.schema import Config
 from muzero.config.supports import LARGEST_PLAIN, transform
 from muzero.config.validate import problems
@@ -69,8 +67,8 @@ def choose_chance(config: Config, task: TaskDescription) -> Choice:
     settings: Settings = {"env.stochastic": True}
     if config.search.dynamics == "rules":
         return Choice(settings, "the search samples chance outcomes")
-    if config.network.transition is None:
-        settings["network.num_chance_codes"] = config.network.num_chance_codes or NUM_CHANCE_CODES
+    if config.network.transition == "auto":
+        settings["network.transition"] = "codes"
     if stated is None and (obstacles := _obstacles(with_values(config, settings))):
         return Choice(
             {"env.stochastic": False}, f"chance outcomes are not learned, since {obstacles[0]}"
@@ -125,7 +123,7 @@ def choose_revisit_cost(config: Config, task: TaskDescription) -> Choice:
 
 def _obstacles(config: Config) -> list[str]:
     """Returns the problems that would prevent a run with chance codes."""
-    if (transition := transition_of(config.network)) != "codes":
+    if (transition := config.network.transition) != "codes":
         return [f"network.transition is {transition}"]
     spec = network_spec(config, make_spec(config.env))
     return [*map(str, problems(config)), *network_problems(config.network, spec)]

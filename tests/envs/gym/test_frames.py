@@ -75,15 +75,15 @@ def test_uint8_boards_and_images_stay_uint8():
 @pytest.mark.parametrize(
     ("shape", "channels", "frame_shape"),
     [
-        ((2, 3, 4), "auto", (2, 3, 4)),
+        ((2, 3, 4), "few", (2, 3, 4)),
         ((2, 3, 4), "last", (4, 2, 3)),
-        ((3, 3, 3), "auto", (3, 3, 3)),
-        ((12, 8, 8), "auto", (12, 8, 8)),
-        ((20, 9, 7), "auto", (20, 9, 7)),
-        ((6, 7, 2), "auto", (2, 6, 7)),
+        ((3, 3, 3), "few", (3, 3, 3)),
+        ((12, 8, 8), "few", (12, 8, 8)),
+        ((20, 9, 7), "few", (20, 9, 7)),
+        ((6, 7, 2), "few", (2, 6, 7)),
         ((6, 7, 2), "first", (6, 7, 2)),
-        ((210, 160, 3), "auto", (3, 210, 160)),
-        ((10, 10, 6), "auto", (10, 10, 6)),  # what older runs were trained with
+        ((210, 160, 3), "few", (3, 210, 160)),
+        ((10, 10, 6), "few", (10, 10, 6)),  # what older runs were trained with
         ((10, 10, 6), "detect", (6, 10, 10)),
         ((8, 8, 111), "detect", (111, 8, 8)),
         ((9, 12, 6), "detect", (6, 9, 12)),
@@ -93,18 +93,21 @@ def test_uint8_boards_and_images_stay_uint8():
 )
 def test_channel_layout_is_detected_or_configured(dtype, shape, channels, frame_shape):
     space = spaces.Box(0, 1, shape, dtype)
-    made = frames(space, channels=channels)
+    made = frames(
+        space,
+        **({"compatibility": ["few_channels"]} if channels == "few" else {"channels": channels}),
+    )
     observation = space.sample()
     transposed = observation.transpose(2, 0, 1) if frame_shape != shape else observation
     assert made.frame_shape == frame_shape
     if shape != (3, 3, 3):
         np.testing.assert_array_equal(made.frame(observation), transposed)
-    (note,) = made.notes if channels in ("auto", "detect") else ["set env.channels="]
+    (note,) = made.notes if channels in ("few", "detect") else ["set env.channels="]
     assert "set env.channels=" in note
 
 
 def test_older_runs_keep_their_preprocessing():
-    before = {"preprocessing": "dtype"}
+    before = {"compatibility": ["scales_by_dtype"]}
     board = np.ones(3, np.uint8)
     np.testing.assert_allclose(seen(spaces.Box(0, 1, (3,), np.uint8), board, **before), 1 / 255)
     prices = np.full(3, 500, np.float32)

@@ -45,7 +45,7 @@ def test_flat_mask_has_one_entry_per_value_of_each_choice(space, sizes):
 )
 def test_ambiguous_mask_is_never_read_silently(layout, is_new_run, expected, warns, caplog):
     run = config(
-        settings={"mask_layout": layout},
+        settings={"mask_layout": layout, "compatibility": [] if is_new_run else ["joint_masks"]},
         actions=spaces.MultiDiscrete([2, 2]),
         info={"action_mask": [1, 0, 0, 1]},
     )

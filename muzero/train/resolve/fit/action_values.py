@@ -3,7 +3,6 @@
 from dataclasses import replace
 
 from muzero.config.algorithms import ALGORITHMS
-from muzero.config.networks import MLPConfig
 from muzero.config.presets import group_settings
 from muzero.config.replay import ReplayConfig
 from muzero.config.schema import Config
@@ -157,9 +156,8 @@ def _network(command: Command, spec: EnvSpec, size: str) -> Settings:
     settings = observations.widths(config, spec, size)
     if command.trigger("novelty") and config.learner.novelty_bonus > 0.0:
         settings.pop("network.embedding_size", None)  # the bonus needs standardized features
-    if "network" not in command.given and isinstance(config.network, MLPConfig):
-        # In presets, this width also selects an encoder.
-        config = replace(config, network=replace(config.network, num_channels=0))
+    if config.network.encoder in ("conv", "motion"):  # a recipe has them for its latent model
+        config = with_values(config, {"network.encoder": "auto"})
     if "network.encoder" not in stated:
         settings |= observations.image_encoder(config, spec, size, stated)
     return settings
@@ -193,23 +191,21 @@ def choose_history(config: Config, task: TaskDescription) -> Choice:
 
 
 def choose_inputs(config: Config, task: TaskDescription) -> Choice:
-    """Chooses `network.observes_mask` and `network.relative_scales`.
-
-    Both add tensors to the network, so a warm start takes them from its source.
-    """
-    settings = unset(config, {"network.observes_mask": False, "network.relative_scales": True})
+    """Chooses `network.observes_mask`. A warm start keeps the inputs and scales of its source."""
     if not config.network.has_action_values:
         return Choice({}, "")
     source = source_config(config)
     if source is not None and source is not config and source.network.has_action_values:
-        return Choice(
-            {name: bool(value_of(source, name)) for name in settings}, "init_from has them"
-        )
-    if "network.observes_mask" in settings:
-        reads_data = config.data.offline and not make_spec(config.env).actions.num_coordinates
-        is_masked = recorded.has_illegal_actions(config) if reads_data else task.has_illegal_actions
-        settings["network.observes_mask"] = is_masked
-    return Choice(settings, "the network sees the action mask if some actions are illegal")
+        observes_mask = bool(value_of(source, "network.observes_mask"))
+        settings = unset(config, {"network.observes_mask": observes_mask})
+        settings["network.compatibility"] = source.network.compatibility
+        return Choice(settings, "init_from has them")
+    if value_of(config, "network.observes_mask") is not None:
+        return Choice({}, "")
+    reads_data = config.data.offline and not make_spec(config.env).actions.num_coordinates
+    is_masked = recorded.has_illegal_actions(config) if reads_data else task.has_illegal_actions
+    reason = "the network sees the action mask if some actions are illegal"
+    return Choice({"network.observes_mask": is_masked}, reason)
 
 
 def choose_exploration(config: Config, task: TaskDescription) -> Choice:

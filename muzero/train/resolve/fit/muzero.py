@@ -4,8 +4,7 @@ from dataclasses import replace
 from typing import Any, cast
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
-from muzero.config.legacy import transition_of
-from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig
+from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import DERIVED, saved_interface, saved_layout
@@ -137,7 +136,7 @@ def _fit_network(command: Command, task: TaskDescription, has_chance: bool) -> C
     if (named := command.named_layout) and issubclass(named, GameLayout):
         return named.fit(command, task)
     source = source_config(config)
-    if source is not None and transition_of(source.network) != "changes":
+    if source is not None and source.network.transition != "changes":
         raise Unsuitable(f"init_from={config.init_from} has a latent model")
 
     layout = task.found
@@ -148,7 +147,7 @@ def _fit_network(command: Command, task: TaskDescription, has_chance: bool) -> C
         if unmet := why_unmet(command, of_layout(layout, has_afterstates=has_afterstates)):
             return _latent_network(command.pass_over("muzero", unmet, "latent"), has_chance)
         return layout.fit(command, task)
-    if "network" in command.given and transition_of(config.network) == "changes":
+    if "network" in command.given and config.network.transition == "changes":
         return command
     raise Unsuitable(reason)
 
@@ -164,7 +163,7 @@ def _fit_history(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     config = command.config
     layout = network_layout(config.network, GameLayout)
     reads_history = layout is not None and layout.reads_history
-    takes_history = reads_history or transition_of(config.network) in ("latent", "codes")
+    takes_history = reads_history or config.network.built_transition in ("latent", "codes")
     if not (command.may_stack_frames and takes_history):
         return command
     if task.num_frames > config.env.num_stacked_frames:
@@ -189,6 +188,6 @@ def _latent_network(command: Command, has_chance: bool) -> Command:
     learns_chance = has_chance and config.search.dynamics == "learned"
     allows_codes = not chooses_model and why_unmet(command, CHANCE_CODES) is None
     if learns_chance and isinstance(config.env, OpenSpielConfig) and allows_codes:
-        codes = {"network.num_chance_codes": NUM_CHANCE_CODES, "network.encoder": "flat"}
+        codes = {"network.transition": "codes", "network.encoder": "flat"}
         command = command.choose(codes, "the model learns the chance outcomes")
     return command

@@ -61,7 +61,6 @@ def complete_seats(config: Config) -> Config:
     return replace(
         config,
         env=env,
-        network=replace(config.network, encoder=config.network.encoder or "flat"),
         targets=replace(config.targets, discount=1.0 if discount is None else discount),
         evaluation=replace(config.evaluation, num_simulations=0),
     )
