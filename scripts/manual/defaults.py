@@ -20,7 +20,7 @@ _CHOICE = re.compile(r'"([a-z]+\.[a-z_]+)"(?::|\] =) ')
 """A setting as a key that gets a value."""
 _CHOSEN_INDIRECTLY = (
     *("env.sprites", "env.num_players", "runtime.kind", "network.latent_size"),
-    *("network.residual_dynamics", "network.frame_differences", "network.num_dynamics_blocks"),
+    *("network.residual_dynamics", "network.num_dynamics_blocks"),
     *(f"network.{name}" for name in SUPPORTS),
 )
 """Through a computed name, a network preset or another runtime."""
