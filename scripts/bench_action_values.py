@@ -13,9 +13,9 @@ from statistics import median
 
 from bench_learner import Loop, filled_replay, make_builder, seconds_of
 
+from muzero.algorithms.action_values.fit import IMAGINATION_INTERVAL
 from muzero.config.compose import Composer
 from muzero.runtime.assembly.devices import configure_torch
-from muzero.train.resolve.fit.action_values import IMAGINATION_INTERVAL
 from muzero.train.resolve.order import adapt
 
 VARIANTS = {

@@ -173,6 +173,7 @@ def main() -> None:
     if baseline == "mujax":
         check_sizes(parser, sizes, before)
     selfplay = builder.selfplay()
+    assert isinstance(selfplay, SelfPlay)
     if not isinstance(selfplay.model, LocalModel):
         parser.error("this benchmark does not support search.dynamics=rules or search.pipelined")
     assert isinstance(selfplay.search, Search)

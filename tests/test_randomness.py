@@ -83,7 +83,7 @@ HARMLESS = {
         "np.random.MT19937",
     ],
     # A loaded agent must be unpredictable until it is reseeded. Training never samples with it.
-    "muzero/evaluation/seats/agent.py": ["np.random.default_rng"],
+    "muzero/algorithms/seats/agent.py": ["np.random.default_rng"],
     "muzero/envs/open_spiel/batched.py": ["np.random.default_rng"],  # its state is set before use
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
     "muzero/learner/step.py": ["torch.Generator"],  # likewise

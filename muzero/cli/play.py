@@ -179,38 +179,11 @@ def play_with_search(
     print(summary, flush=True)
     try:
         if arguments.web or isinstance(session, Episode):
-            _serve(session, arguments.host, arguments.port)
+            serve_page(session, arguments.host, arguments.port)
         else:
             from muzero.play.terminal import Terminal
 
             Terminal(session).run()
-    except KeyboardInterrupt:
-        print()
-
-
-def play_with_seats(
-    builder: "Builder",
-    checkpoint: "Checkpoint",
-    run_dir: Path,
-    arguments: PlayArguments,
-    engine_output: TextIO | None,
-) -> None:
-    """Takes one seat of a game, and leaves the others to the agent."""
-    from muzero.play.seats import SeatSession, play_in_terminal
-
-    defaults, env = PlayArguments(), builder.config.env
-    for name in ("gtp", "uci", "strength", "seconds"):
-        if getattr(arguments, name) != getattr(defaults, name):
-            raise ValueError(f"{name}=... is not supported for a game with seats; omit it")
-    agent = builder.agent(1, arguments.simulations)
-    agent.model.load(checkpoint.tensors("acting"), checkpoint.step)
-    session = SeatSession(agent, env, builder.spec, side=arguments.side, seed=arguments.chance_seed)
-    print(f"{env.name}, learner step {checkpoint.step}; the agent samples its policy", flush=True)
-    try:
-        if arguments.web:
-            _serve(session, arguments.host, arguments.port)
-        else:
-            play_in_terminal(session)
     except KeyboardInterrupt:
         print()
 
@@ -279,7 +252,8 @@ def _input_lines() -> Iterator[str]:
     return (line.decode("utf-8-sig", errors="replace") for line in sys.stdin.buffer)
 
 
-def _serve(session: "Served", host: str, port: int) -> None:
+def serve_page(session: "Served", host: str, port: int) -> None:
+    """Serves the web UI until the user interrupts it."""
     from muzero.play.web import PlayServer
 
     with PlayServer(session, host, port) as server:

@@ -8,7 +8,9 @@ from dataclasses import dataclass, field
 from pkgutil import resolve_name
 from typing import Any
 
-from muzero.config.checks import action_values, layouts, seats
+from muzero.algorithms.action_values import checks as action_values
+from muzero.algorithms.seats import checks as seats
+from muzero.config.checks import layouts
 from muzero.config.checks.model import Unused
 from muzero.config.checks.problem import Problem
 from muzero.config.schema import Config
@@ -72,6 +74,44 @@ class Factories:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Choices:
+    """The functions that fill in a new run's null settings, in `train/resolve/completion.py`."""
+
+    without_probe: str | None = None
+    """Maps a config to the complete one. The task is then not probed, and nothing else applies."""
+    history: str | None = None
+    """Takes the config and the task's description, and returns a `Choice` of stacked frames."""
+    scales: str = "muzero.train.resolve.scales:scale_and_supports"
+    """Takes the config, its `env` and the description, and returns the scales of the rewards."""
+    rules: tuple[str, ...] = ()
+    """Further functions like `history`. They also run for other algorithms, to leave no null."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OwnNetwork:
+    """A network class that only one algorithm uses, and the parts that were written for it."""
+
+    kind: str
+    objective: str
+    fused_step: str | None = None
+    """Takes an objective and its optimizer, and returns a `FusedStep`; None if it has none."""
+    compiled: str | None = None
+    """Takes a network, and returns the class of its float32 CPU evaluator; None if it has none."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reports:
+    """The functions that read an evaluator's own kind of report. Each returns None for others."""
+
+    describe: str
+    """Formats a report as one line of text."""
+    objective: str
+    """Takes the metrics of an evaluation, and returns the number that ranks checkpoints."""
+    like_random: str
+    """Takes the reports of an evaluation, and describes them if random play is as good."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Algorithm:
     """A way to train, whose preset is `conf/algorithm/<name>.yaml`."""
 
@@ -84,7 +124,10 @@ class Algorithm:
     """Takes a new run's `Command`, and adds the settings that suit its task and budget."""
     requirements: str | None = None
     """Takes a new run's `Command`, and returns what it must meet to get the algorithm unnamed."""
+    choices: Choices = Choices()
     factories: Factories = Factories()
+    network: OwnNetwork | None = None
+    reports: Reports | None = None
     lacks: Mapping[tuple[str, ...], str] = field(default_factory=dict)
     """The `FEATURES` that it does not support, and why."""
     borrows: tuple[str, ...] = ()
@@ -137,14 +180,24 @@ _ROWS = (
         name="seats",
         example="env=open_spiel env.game=kuhn_poker",
         is_used=lambda config: config.env.seats,
-        fit="muzero.train.resolve.fit.seats:fit",
+        fit="muzero.algorithms.seats.fit:fit",
+        choices=Choices(without_probe="muzero.algorithms.seats.fit:complete"),
+        network=OwnNetwork(
+            kind="muzero.algorithms.seats.network:SeatNetwork",
+            objective="muzero.algorithms.seats.loss:SeatObjective",
+        ),
+        reports=Reports(
+            describe="muzero.algorithms.seats.reports:describe",
+            objective="muzero.algorithms.seats.reports:objective",
+            like_random="muzero.algorithms.seats.reports:like_random",
+        ),
         factories=Factories(
-            selfplay="muzero.runtime.assembly.seats:make_selfplay",
-            agent="muzero.runtime.assembly.seats:make_agent",
-            translator="muzero.runtime.assembly.seats:add_translator",
-            evaluator="muzero.runtime.periodic_evaluation.seats:SeatEvaluator",
-            onnx="muzero.deploy.onnx:seat_files",
-            play="muzero.cli.play:play_with_seats",
+            selfplay="muzero.algorithms.seats.assembly:make_selfplay",
+            agent="muzero.algorithms.seats.assembly:make_agent",
+            translator="muzero.algorithms.seats.assembly:add_translator",
+            evaluator="muzero.algorithms.seats.evaluator:SeatEvaluator",
+            onnx="muzero.algorithms.seats.export:onnx_files",
+            play="muzero.algorithms.seats.play:play",
         ),
         lacks={
             ("search", "central", *_REANALYZE): "its agent samples a policy without a search",
@@ -161,9 +214,23 @@ _ROWS = (
         name="action_values",
         example="env=gym env.id=CartPole-v1",
         is_used=lambda config: config.network.has_action_values,
-        fit="muzero.train.resolve.fit.action_values:fit",
-        requirements="muzero.train.resolve.fit.action_values:requirements",
-        factories=Factories(onnx="muzero.deploy.onnx:action_value_files"),
+        fit="muzero.algorithms.action_values.fit:fit",
+        requirements="muzero.algorithms.action_values.fit:requirements",
+        choices=Choices(
+            history="muzero.algorithms.action_values.fit:choose_history",
+            scales="muzero.algorithms.action_values.fit:choose_reward_scale",
+            rules=(
+                "muzero.algorithms.action_values.fit:choose_inputs",
+                "muzero.algorithms.action_values.fit:choose_exploration",
+            ),
+        ),
+        factories=Factories(onnx="muzero.algorithms.action_values.export:onnx_files"),
+        network=OwnNetwork(
+            kind="muzero.algorithms.action_values.network:ActionValueNetwork",
+            objective="muzero.algorithms.action_values.loss:ActionValueObjective",
+            fused_step="muzero.algorithms.action_values.fused.step:make_fused_step",
+            compiled="muzero.algorithms.action_values.kernels.evaluator:evaluator_for",
+        ),
         lacks={
             ("rules", *_REANALYZE): "it learns no targets from a search",
             ("codes", "losses"): "its model predicts the mean of one step",
@@ -214,6 +281,18 @@ ALGORITHMS = {each.label: each for each in _ROWS}
 def algorithm_of(config: Config) -> Algorithm:
     """Returns the first of the `ALGORITHMS` that the config uses."""
     return next(each for each in _ROWS if each.is_used(config))
+
+
+def own_network(kind: type) -> OwnNetwork | None:
+    """Returns the entry of exactly this network class, if an algorithm has one."""
+    name = f"{kind.__module__}:{kind.__qualname__}"
+    return next((x.network for x in _ROWS if x.network and x.network.kind == name), None)
+
+
+def read_reports(reader: str, given: object) -> Any:
+    """Returns the result of a function in `Reports`, or None if no algorithm knows `given`."""
+    results = (resolve_name(getattr(x.reports, reader))(given) for x in _ROWS if x.reports)
+    return next((result for result in results if result is not None), None)
 
 
 def algorithm_problems(config: Config) -> Iterator[Problem]:

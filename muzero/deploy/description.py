@@ -27,14 +27,6 @@ MEANINGS = {
     "discount": "Factor for the next value; negative if the opponent moves next.",
 }
 """A description of each input and output."""
-ACTION_VALUE_MEANINGS = {
-    "action_mask": "True for legal actions, with one entry for each of policy_logits.",
-    "policy_logits": "For discrete actions: advantages of the Q-values divided by a temperature, "
-    "concatenated by choice if multi-discrete. They are unmasked, except that recurrent_inference "
-    "lowers those of actions that it predicts to be illegal. For continuous actions: means, then "
-    "log standard deviations, of a Gaussian before tanh.",
-    "value": "Q-value of the policy's best action, in scaled training rewards.",
-}
 MIXTURE_MEANINGS = {
     "reward": "Not the environment's reward, but the term that a search backs up: (1 - w) * Q + "
     "w * predicted reward, in scaled training rewards, where w is model_weight. The action is "

@@ -4,20 +4,28 @@ Values and rewards are decoded, so that the outputs are those that `mcts` takes.
 size, `*O` observation shape, `*L` latent shape.
 """
 
+from collections.abc import Sequence
 from typing import Any
 
 import torch
 from torch import Tensor, nn
 
 from muzero.envs.layout import FrameLayout
-from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.step_norm import StepNorm1d, StepNorm2d
 
 _BATCH_NORMS = (nn.BatchNorm1d, nn.BatchNorm2d, nn.BatchNorm3d, StepNorm1d, StepNorm2d)
 
 
-class InitialInference(nn.Module):
+class Graph(nn.Module):
+    """A function of a network that can be exported, with the names of its inputs and outputs."""
+
+    network: MuZeroNetwork
+    inputs: Sequence[str]
+    outputs: Sequence[str]
+
+
+class InitialInference(Graph):
     """Representation and prediction. A network that observes the action mask also takes that."""
 
     outputs = ("latent", "policy_logits", "value")
@@ -25,8 +33,7 @@ class InitialInference(nn.Module):
     def __init__(self, network: MuZeroNetwork) -> None:
         super().__init__()
         self.network = network
-        observes_mask = isinstance(network, ActionValueNetwork) and network.masks is not None
-        self.inputs = ("observation", "action_mask") if observes_mask else ("observation",)
+        self.inputs = ("observation", "action_mask") if network.observes_mask else ("observation",)
         layout: FrameLayout | None = getattr(network.spec, "layout", None)
         self.unpack = _Unpack(layout) if layout is not None and layout.is_packed else None
 
@@ -75,7 +82,7 @@ class _Unpack(nn.Module):
         return torch.where(top >= 128, -size, size)
 
 
-class RecurrentInference(nn.Module):
+class RecurrentInference(Graph):
     """Dynamics and prediction, with the signed discount of the step."""
 
     inputs = ("latent", "action")

@@ -18,12 +18,11 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from muzero.deploy.description import ACTION_VALUE_MEANINGS, MIXTURE_MEANINGS, describe, meanings
-from muzero.deploy.graphs import InitialInference, RecurrentInference, make_exportable
+from muzero.deploy.description import MIXTURE_MEANINGS, describe, meanings
+from muzero.deploy.graphs import Graph, InitialInference, RecurrentInference, make_exportable
 from muzero.deploy.playthrough import Playthrough, play_through
 from muzero.deploy.policy import Policy
 from muzero.deploy.preprocessing import Preprocessing
-from muzero.deploy.seats import MEANINGS, SeatPolicy, describe_seats, example_inputs
 from muzero.deploy.single_frames import StackedInput, with_single_frames
 from muzero.envs.gym.frames import MASK
 from muzero.envs.interface import takes_single_frames
@@ -44,7 +43,6 @@ _LARGEST_BATCH = 2**20  # torch 2.6 needs a bound to trace; the models have none
 _TOLERANCE = 2e-3  # relative to an output's largest entry, or to 1
 
 
-Graph = InitialInference | RecurrentInference | Policy | SeatPolicy
 Arrays = Mapping[str, npt.NDArray[Any]]
 
 
@@ -142,28 +140,28 @@ def _with_single_frames(model: bytes, module: Graph, inputs: tuple[Tensor, ...])
     return model
 
 
-def action_value_files(
-    builder: Builder, network: MuZeroNetwork, weights: Mapping[str, Tensor], step: int
+def policy_files(
+    builder: Builder,
+    policy: Graph,
+    inputs: tuple[Tensor, ...],
+    texts: Mapping[str, str],
+    description: dict[str, Any],
 ) -> dict[str, bytes]:
-    """Exports `search_files`, whose policies and values come from the action values."""
-    return search_files(builder, network, weights, step, ACTION_VALUE_MEANINGS)
+    """Exports only a policy.
 
-
-def seat_files(
-    builder: Builder, network: MuZeroNetwork, weights: Mapping[str, Tensor], step: int
-) -> dict[str, bytes]:
-    """Exports only a policy."""
-    policy = SeatPolicy(network)
-    inputs = example_inputs(builder)
+    Args:
+        inputs: A batch on which the model is traced and verified.
+        texts: A description of each input and output.
+        description: The contents of `agent.json`, without the models.
+    """
     with _explained("policy", policy, builder):
         model, outputs = _export(policy.eval(), inputs)
     signature = {
         "file": "policy.onnx",
-        "inputs": _signature(MEANINGS, _arrays(policy.inputs, inputs)),
-        "outputs": _signature(MEANINGS, outputs),
+        "inputs": _signature(texts, _arrays(policy.inputs, inputs)),
+        "outputs": _signature(texts, outputs),
     }
-    description = describe_seats(builder, step) | {"models": {"policy": signature}}
-    return {"policy.onnx": model} | _described(description)
+    return {"policy.onnx": model} | _described(description | {"models": {"policy": signature}})
 
 
 def _described(description: dict[str, Any]) -> dict[str, bytes]:

@@ -15,7 +15,7 @@ import torch
 from gymnasium import spaces
 from torch import Tensor, nn
 
-from muzero.deploy.graphs import InitialInference
+from muzero.deploy.graphs import Graph, InitialInference
 from muzero.deploy.preprocessing import Block, Field, Preprocessing
 from muzero.envs.gym.actions import action_bounds
 from muzero.envs.gym.frames import MASK
@@ -25,7 +25,7 @@ from muzero.network.base import MuZeroNetwork
 TO_PLAY, HAS_PREVIOUS = "to_play", "has_previous_action"
 
 
-class Policy(nn.Module):
+class Policy(Graph):
     """Preprocessing, initial inference, and the choice of the most likely legal action.
 
     Args:

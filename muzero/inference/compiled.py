@@ -2,23 +2,22 @@
 
 from collections.abc import Callable
 from functools import partial
+from pkgutil import resolve_name
 from typing import Any, NamedTuple
 
-from muzero.accel.action_values.network import has_fused_form
 from muzero.accel.inference.mlp import FusedMLP
 from muzero.accel.inference.resnet import FusedResNet, is_fusable
 from muzero.accel.interface import Evaluator
 from muzero.accel.standard_layers import has_builtin_layers
 from muzero.accel.verification import report_edited_layer, report_mismatch
+from muzero.config.algorithms import own_network
 from muzero.frozen.compiled import FusedStochasticMLP
 from muzero.frozen.networks.chance_mlp import StochasticMLP
-from muzero.inference.action_value_evaluator import ActionValueEvaluator
 from muzero.inference.board_evaluator import BoardEvaluator, prefers_transform
 from muzero.inference.grid_evaluator import GridEvaluator
 from muzero.inference.kernel_check import NUM_POSITIONS, MakeEvaluator, evaluator_difference
 from muzero.layouts.board.network import BoardNetwork
 from muzero.layouts.grid.network import GridNetwork
-from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
@@ -27,7 +26,7 @@ COMPILED_MLPS: dict[type, Callable[..., Evaluator]] = {
     MLPNetwork: FusedMLP,
     StochasticMLP: FusedStochasticMLP,
 }
-_COMPILED = (*COMPILED_MLPS, ResNetNetwork, BoardNetwork, GridNetwork, ActionValueNetwork)
+_COMPILED = (*COMPILED_MLPS, ResNetNetwork, BoardNetwork, GridNetwork)
 """By exact type: the kernels read the layers directly and would bypass a subclass's methods."""
 
 
@@ -49,7 +48,7 @@ def compiled_evaluator(
     Raises:
         ValueError: `backend` is `strict`, and the network differs from what its kernel computes.
     """
-    if type(network) not in _COMPILED:
+    if type(network) not in _COMPILED and _of_algorithm(network) is None:
         return None
     report_edited_layer(network, "search", backend)
     candidate = _candidate(network, batch_size, bfloat16, num_threads)
@@ -59,6 +58,12 @@ def compiled_evaluator(
         report_mismatch(candidate.modules, difference, "search", backend)
         return None
     return candidate.make(network)
+
+
+def _of_algorithm(network: MuZeroNetwork) -> Callable[..., MakeEvaluator | None] | None:
+    """Returns the network's `compiled` function from the table of algorithms, if it has one."""
+    own = own_network(type(network))
+    return None if own is None or own.compiled is None else resolve_name(own.compiled)
 
 
 def _candidate(
@@ -76,8 +81,9 @@ def _candidate(
     if type(network) is GridNetwork and not bfloat16:
         modules = "GridTower, GridPrediction or GridTransition"
         return _Candidate(modules, GridEvaluator, GridEvaluator)
-    if has_fused_form(network) and not bfloat16:
-        return _Candidate(name, ActionValueEvaluator, ActionValueEvaluator)
+    if (find := _of_algorithm(network)) is not None:
+        make = None if bfloat16 else find(network)
+        return None if make is None else _Candidate(name, make, make)
     if not has_builtin_layers(network):
         return None
     if type(network) in COMPILED_MLPS:

@@ -44,11 +44,10 @@ def verify_layer_kernels(
     return False
 
 
-def verify_fused_step(trial: Trial, network: MuZeroNetwork, backend: str) -> bool:
-    """Returns whether `FusedStep` reproduces a step, and reports it if it does not."""
+def verify_fused_step(trial: Trial, network: MuZeroNetwork, name: str, backend: str) -> bool:
+    """Returns whether `FusedStep` reproduces a step, and reports the classes `name` if not."""
     difference = _difference(trial, network, Kernels(is_fused=True))
     if difference is not None:
-        name = "ActionValueNetwork or ActionValueObjective"
         report_mismatch(name, difference, "learner", backend)
     return difference is None
 

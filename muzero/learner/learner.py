@@ -34,7 +34,7 @@ from muzero.learner.device.memory import keep_freed_memory
 from muzero.learner.device.replication import Alone
 from muzero.learner.device.transfer import FrameMirror, make_mirror, to_host
 from muzero.learner.diagnostics import LearnerReport, divergence_report
-from muzero.learner.fused.step import FusedStep, can_fuse
+from muzero.learner.fused_step import FusedStep, fused_step_for
 from muzero.learner.gradient_check import is_builtin
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.inputs import Inputs, check_targets, to_inputs
@@ -44,7 +44,6 @@ from muzero.learner.kernel_check import (
     verify_fused_step,
     verify_layer_kernels,
 )
-from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.learner.losses.registry import make_objective, requirements
 from muzero.learner.optimizer import laid_out_as, optimizer_tensors, restore_optimizer
 from muzero.learner.pace import Pace
@@ -139,7 +138,7 @@ class Learner(TrainingStep):
         self._mirror: FrameMirror | None = None
         self._device_step: DeviceStep | None = None
         self._pending: Callable[[], LearnerReport] | None = None
-        self._fused = self._make_fused_step()
+        self._fused: FusedStep | None = fused_step_for(self._objective, self._optimizer)
         self._is_fused_verified = False
         self._unverified: TrainingKernels | None = None
         if config.backend != "torch" and self.device.type == "cpu" and not config.compile:
@@ -219,17 +218,14 @@ class Learner(TrainingStep):
         if kernels.layers is not None:
             trial._kernels = trial._layer_kernels(kernels.layers).applied
         if kernels.is_fused:
-            assert isinstance(trial._objective, ActionValueObjective)
-            trial._fused = FusedStep(trial._objective, trial._optimizer)
+            assert self._fused is not None
+            trial._fused = type(self._fused)(trial._objective, trial._optimizer)
             trial._is_fused_verified = True
 
         report = trial.step(batch)
         self._optimizer.zero_grad()  # a copied monkeypatch may still call the original layer
         statistics = dict(trial.network.named_buffers()) | trial._objective.state
         return step_results(report, statistics, optimizer_tensors(trial._optimizer, trial.network))
-
-    def _make_fused_step(self) -> FusedStep | None:
-        return FusedStep(self._objective, self._optimizer) if can_fuse(self._objective) else None
 
     def _step_fused(self, batch: Batch) -> LearnerReport | None:
         """Trains with `FusedStep`. Returns None to leave the step to PyTorch.
@@ -242,7 +238,9 @@ class Learner(TrainingStep):
         check_targets(batch)
         if not self._is_fused_verified:
             trial = partial(self._trial_step, batch)
-            if not verify_fused_step(trial, self.network, self.config.backend):
+            if not verify_fused_step(
+                trial, self.network, self._fused.replaces, self.config.backend
+            ):
                 self._fused = None
                 return None
             self._is_fused_verified = True
@@ -429,7 +427,7 @@ class Learner(TrainingStep):
         self._device_step = self._pending = None
         self.network.load_state_dict(parts["network"])
         restore_optimizer(self._optimizer, self.network, parts.get("optimizer", {}))
-        self._fused = self._make_fused_step()
+        self._fused = fused_step_for(self._objective, self._optimizer)
         for name, saved in parts.get("objective", {}).items():
             # Another batch size or other losses start this state again.
             if (own := self._objective.state.get(name)) is not None and own.shape == saved.shape:

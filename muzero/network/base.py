@@ -19,7 +19,12 @@ from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
 from muzero.network.support import Support
 
-BUILTIN_PACKAGES = ("muzero.network.", "muzero.layouts.", "muzero.frozen.networks.")
+BUILTIN_PACKAGES = (
+    "muzero.network.",
+    "muzero.layouts.",
+    "muzero.algorithms.",
+    "muzero.frozen.networks.",
+)
 """Prefixes of the modules that define the built-in networks and their layers."""
 LEAST_LEGAL_LOGIT = -1.0
 """Moves with a lower logit count as illegal. An untrained network, with 0, allows all moves."""
@@ -161,6 +166,8 @@ class MuZeroNetwork(nn.Module, ABC):
     """Whether BatchNorm uses one set of statistics for a whole unroll; see `step_norm`."""
     allows_bfloat16 = True
     """Whether `search.bfloat16` and `learner.bfloat16` apply. Otherwise it runs in float32."""
+    observes_mask = False
+    """Whether the latent state of `root` depends on the action mask, so an export must take it."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from pkgutil import resolve_name
 from typing import Any
 
 from muzero.config.networks import MLPConfig, NetworkConfig
@@ -15,8 +16,7 @@ from muzero.frozen.networks import (
 )
 from muzero.layouts.base import BaseLayout
 from muzero.layouts.registry import built_in_layouts
-from muzero.network import custom, encoder, mlp, resnet, seats
-from muzero.network.action_values import network as action_values
+from muzero.network import custom, encoder, mlp, resnet
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.encoders.choice import choose_encoder, is_packed
 from muzero.network.encoders.images import IMAGE_ENCODERS
@@ -91,6 +91,13 @@ def _with_layers(plain: Callable[..., MuZeroNetwork]) -> Callable[..., MuZeroNet
     return build
 
 
+def _later(function: str) -> Callable[..., Any]:
+    """Returns a function that is imported at its first call, since its module imports this one."""
+    return lambda *arguments, **named: resolve_name(function)(*arguments, **named)
+
+
+_ACTION_VALUES = "muzero.algorithms.action_values.network"
+_SEATS = "muzero.algorithms.seats.network"
 _ALL = ("flat", *IMAGE_ENCODERS)
 
 MODELS = (
@@ -101,11 +108,11 @@ MODELS = (
         "mlp",
         "latent",
         _ALL,
-        action_values.build,
+        _later(f"{_ACTION_VALUES}:build"),
         (ACTION_VALUES, MEMORY, PARTS),
-        action_values.problems,
+        _later(f"{_ACTION_VALUES}:problems"),
     ),
-    Model("SeatNetwork", "mlp", "latent", ("flat",), seats.build, (SEATS,)),
+    Model("SeatNetwork", "mlp", "latent", ("flat",), _later(f"{_SEATS}:build"), (SEATS,)),
     Model("StochasticMLP", "mlp", "codes", ("flat",), chance_mlp.build),
     Model("FrameModel", "mlp", "frames", ("flat",), frame_model.build, (), frame_model.problems),
     Model("ResNetNetwork", "resnet", "latent", ("conv",), _with_layers(resnet.build)),
@@ -128,9 +135,9 @@ MODELS = (
         "custom",
         "latent",
         ("auto",),
-        action_values.build,
+        _later(f"{_ACTION_VALUES}:build"),
         (ACTION_VALUES, PARTS),
-        action_values.problems,
+        _later(f"{_ACTION_VALUES}:problems"),
     ),
 )
 """The first row that supports a choice is built, so a row with more options goes further down."""

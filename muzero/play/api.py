@@ -3,12 +3,12 @@
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import singledispatch
 from typing import Any
 
 from muzero.play.episode import Episode
-from muzero.play.errors import RequestError
+from muzero.play.errors import RequestError, Versioned
 from muzero.play.insight import compare_lines, tree_children
-from muzero.play.seats import SeatSession
 from muzero.play.session import Session
 from muzero.play.view import view
 
@@ -28,7 +28,8 @@ def _real(name: str, value: Any) -> float:
     return float(value)
 
 
-def _word(name: str, value: Any) -> str:
+def short_text(name: str, value: Any) -> str:
+    """Validate a field that holds a name."""
     if not isinstance(value, str) or len(value) > 100:
         raise RequestError("bad_value", f"{name} must be a short string")
     return value
@@ -120,6 +121,8 @@ class Api:
     """GET endpoints, which never change the game."""
     writes: Mapping[str, Endpoint]
     """POST endpoints, which respond with the new `state`."""
+    package: str = "muzero.play"
+    """The package whose `page` directory has the page."""
 
 
 GAME = Api(
@@ -134,7 +137,7 @@ GAME = Api(
         "new": Endpoint(
             _new_game,
             ("version",),
-            {"seed": _number, "side": _word, "actions": _numbers}
+            {"seed": _number, "side": short_text, "actions": _numbers}
             | dict.fromkeys(_RECORD_FIELDS, _anything),
         ),
         "restore": Endpoint(Session.restore, ("version",)),
@@ -142,8 +145,8 @@ GAME = Api(
             _change,
             ("version",),
             {
-                "side": _word,
-                "strength": _word,
+                "side": short_text,
+                "strength": short_text,
                 "step": _number,
                 "simulations": _number,
                 "seconds": _real,
@@ -164,22 +167,14 @@ EPISODE = Api(
         "agent": Endpoint(Episode.advance, ("version",)),
     },
 )
-SEATS = Api(
-    page="seats.html",
-    reads={"state": Endpoint(SeatSession.view)},
-    writes={
-        "new": Endpoint(SeatSession.new_game, ("version",), {"side": _word}),
-        "move": Endpoint(SeatSession.play, ("version", "action")),
-    },
-)
-Served = Session | Episode | SeatSession
+Served = Versioned
+"""A session or an episode."""
 
 
+@singledispatch
 def api_of(game: Served) -> Api:
-    """Return the page and the endpoints that serve `game`."""
-    return (
-        SEATS if isinstance(game, SeatSession) else EPISODE if isinstance(game, Episode) else GAME
-    )
+    """Return the page and the endpoints that serve `game`. An algorithm may register its own."""
+    return EPISODE if isinstance(game, Episode) else GAME
 
 
 def ask(api: Api, game: Served, name: str, given: Mapping[str, Any]) -> Json:

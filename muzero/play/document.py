@@ -9,11 +9,16 @@ _STYLE = re.compile(r'<link rel="stylesheet" href="([\w.]+)">')
 _SCRIPT = re.compile(r'<script src="([\w.]+)"></script>')
 
 
-def read_page(name: str) -> str:
-    """Return a page's HTML with its styles and scripts inlined, so that it loads nothing else."""
-    folder = files("muzero.play").joinpath("page")
+def read_page(name: str, package: str = "muzero.play") -> str:
+    """Return a page's HTML with its styles and scripts inlined, so that it loads nothing else.
+
+    Args:
+        package: The package whose `page` directory has it. It may use the files of this one's too.
+    """
+    own, shared = (files(each) / "page" for each in (package, "muzero.play"))
 
     def part(file: str) -> str:
+        folder = own if own.joinpath(file).is_file() else shared
         return folder.joinpath(file).read_text(encoding="utf-8")
 
     page = _STYLE.sub(lambda match: f"<style>\n{part(match[1])}</style>", part(name))

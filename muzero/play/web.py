@@ -72,7 +72,7 @@ class PlayServer(ThreadingHTTPServer):
 
     def __init__(self, session: Served, host: str = "127.0.0.1", port: int = 0) -> None:
         self.session, self.api = session, api_of(session)
-        page = read_page(self.api.page)
+        page = read_page(self.api.page, self.api.package)
         self.page, self.policy = page.encode(), content_security_policy(page)
         if ":" in host:
             self.address_family = socket.AF_INET6

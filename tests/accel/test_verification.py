@@ -11,6 +11,8 @@ from torch import nn
 from mcts.base import Selection
 from muzero.accel import verification
 from muzero.accel.verification import Results, find_difference, perturb
+from muzero.algorithms.action_values.loss import ActionValueObjective
+from muzero.algorithms.action_values.network import ActionValueNetwork
 from muzero.config.learner import LearnerConfig
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.frozen.networks.chance_mlp import StochasticMLP
@@ -20,9 +22,7 @@ from muzero.layouts.board.network import BoardNetwork, Tower
 from muzero.layouts.grid.layers import GridTower
 from muzero.layouts.grid.transition import GridTransition
 from muzero.learner import Learner
-from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.network import NetworkSpec, StepNorm2d, make_network
-from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.layers import ConvNorm, LatentScaling, ResidualBlock
 from muzero.network.mlp import Trunk
 from muzero.network.support import Support

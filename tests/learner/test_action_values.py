@@ -7,13 +7,13 @@ import pytest
 import torch
 
 from mcts.base import Selection
+from muzero.algorithms.action_values.network import SEARCH_TRUST, TRUST_EXPONENT
 from muzero.config.learner import LearnerConfig
 from muzero.config.networks import MLPConfig
 from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.inference.local import LocalModel
 from muzero.learner import Learner
 from muzero.network import NetworkSpec, make_network
-from muzero.network.action_values.network import SEARCH_TRUST, TRUST_EXPONENT
 from muzero.replay.batch import Batch
 from tests.learner.small import assert_equal
 

@@ -7,10 +7,10 @@ import pytest
 import torch
 
 from mcts.base import Selection
+from muzero.algorithms.action_values.kernels.evaluator import ActionValueEvaluator
 from muzero.config.learner import LearnerConfig
 from muzero.config.networks import MLPConfig
 from muzero.envs.actions import PLAIN, ActionSpec
-from muzero.inference.action_value_evaluator import ActionValueEvaluator
 from muzero.inference.local import LocalModel
 from muzero.inference.masks import with_mask
 from muzero.learner import Learner, TrainingDiverged

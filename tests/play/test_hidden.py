@@ -4,11 +4,11 @@ import json
 
 import pytest
 
+from muzero.algorithms.seats.play import SeatSession, play_in_terminal
 from muzero.config.environments import GymConfig
 from muzero.envs.registry import describe_env, make_spec
 from muzero.play.api import GAME, ask
 from muzero.play.errors import RequestError
-from muzero.play.seats import SeatSession, play_in_terminal
 from tests.own_games.guessing import NUM_MOVES
 from tests.play.games import make_session
 from tests.play.test_records import post

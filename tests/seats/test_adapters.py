@@ -5,11 +5,11 @@ import json
 import numpy as np
 import pytest
 
+from muzero.algorithms.seats.translator import SeatTranslator
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.envs.open_spiel.loading import load_game
 from muzero.envs.registry import make_env, make_rules, make_spec, why_seats
 from muzero.envs.seats import TERMINATED, TRUNCATED, sample_actions
-from muzero.evaluation.seats.translator import SeatTranslator
 
 
 def spiel(game, **settings):

@@ -5,13 +5,13 @@ import json
 import numpy as np
 import pytest
 
+from muzero.algorithms.seats.matches import rotate, summarize, uniform
+from muzero.algorithms.seats.nash_conv import InformationStates
 from muzero.cli.evaluate.arguments import EvaluateArguments
 from muzero.cli.evaluate.command import evaluate
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.open_spiel.loading import load_game
 from muzero.envs.registry import make_env, make_spec
-from muzero.evaluation.seats.matches import rotate, summarize, uniform
-from muzero.evaluation.seats.nash_conv import InformationStates
 
 
 def spiel(game):

@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
+from muzero.algorithms.seats.play import SeatSession, play_in_terminal
 from muzero.cli.play import PlayArguments, play
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.registry import make_spec
-from muzero.play.seats import SeatSession, play_in_terminal
 from tests.play.browser import Browser, missing
 from tests.play.served import Client, serving
 

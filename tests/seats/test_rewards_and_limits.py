@@ -5,20 +5,20 @@ from dataclasses import asdict, replace
 import numpy as np
 import pytest
 
+from muzero.algorithms.seats.matches import play_deals, uniform
+from muzero.algorithms.seats.recorder import SeatRecorder
+from muzero.algorithms.seats.reports import describe
+from muzero.algorithms.seats.selfplay import SeatPlay
 from muzero.cli.check_env import main as check_env
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.envs.interface import with_interface
 from muzero.envs.registry import describe_env, make_env, why_seats
 from muzero.envs.seats import STEPS_PER_ROUND
-from muzero.evaluation.seats.matches import play_deals, uniform
 from muzero.migration.interface import migrate_interface
-from muzero.replay.seat_recorder import SeatRecorder
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation import evaluator
 from muzero.runtime.periodic_evaluation.no_progress import ProgressCheck
-from muzero.runtime.periodic_evaluation.seats import describe_seats
-from muzero.selfplay.seats import SeatPlay
 from tests.seats.quirks import quirk
 
 both_apis = pytest.mark.parametrize("in_turn", [False, True])
@@ -177,7 +177,7 @@ def test_evaluation_reports_truncation_and_its_advice_works(in_turn, monkeypatch
     cut = own_report()
     assert (cut["truncated"], cut["at_step_limit"], cut["step_limit"]) == (2, 2, 3 + 3 * in_turn)
     assert "Set evaluation.max_episode_steps=" in evaluator.cut_short(cut)
-    assert "2 games were truncated" in describe_seats(cut)
+    assert "2 games were truncated" in describe(cut)
     whole = own_report("evaluation.max_episode_steps=9")
     assert (whole["mean_return"], whole["truncated"], evaluator.cut_short(whole)) == (8, 0, None)
 

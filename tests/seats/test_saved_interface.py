@@ -7,10 +7,10 @@ import numpy as np
 import pytest
 
 import muzero
+from muzero.algorithms.seats.export import describe_seats
 from muzero.cli.evaluate.arguments import EvaluateArguments
 from muzero.cli.evaluate.command import evaluate
 from muzero.config.store import load_config
-from muzero.deploy.seats import describe_seats
 from muzero.envs.registry import make_env
 from muzero.runtime.assembly.components import Builder
 from tests.seats.games import smoke

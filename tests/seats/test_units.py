@@ -7,13 +7,13 @@ import pytest
 import torch
 
 import muzero
+from muzero.algorithms.seats.inputs import SeatInputs
+from muzero.algorithms.seats.network import FactoredHead
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.interface import with_interface
 from muzero.envs.registry import describe_env, make_env, make_spec
 from muzero.envs.seats import standardizes
 from muzero.inference.local import LocalModel
-from muzero.network.seat_inputs import SeatInputs
-from muzero.network.seats import FactoredHead
 from tests.seats.games import QUIET
 from tests.seats.quirks import Gauges, quirk
 from tests.seats.test_rewards_and_limits import builder_of

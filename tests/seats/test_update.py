@@ -4,15 +4,15 @@ import numpy as np
 import pytest
 import torch
 
+from muzero.algorithms.seats.loss import SeatObjective
+from muzero.algorithms.seats.network import SeatNetwork
+from muzero.algorithms.seats.recorder import Moves, SeatRecorder
 from muzero.config.learner import LearnerConfig
 from muzero.envs.base import EnvSpec, TimeStep
 from muzero.envs.seats import PLAYING, TERMINATED, TRUNCATED
 from muzero.learner.context import Context
 from muzero.learner.inputs import Inputs
-from muzero.learner.losses.seats import SeatObjective
 from muzero.network.base import NetworkSpec
-from muzero.network.seats import SeatNetwork
-from muzero.replay.seat_recorder import Moves, SeatRecorder
 
 SPEC = EnvSpec(name="game", frame_shape=(1,), frame_dtype=np.dtype("f"), num_actions=1, num_seats=2)
 GOES_ON = (PLAYING, PLAYING)

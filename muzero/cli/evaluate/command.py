@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from muzero.cli.command import run_command
 from muzero.cli.evaluate.arguments import AtariArguments, EvaluateArguments, LadderArguments
+from muzero.config.algorithms import read_reports
 from muzero.host import engine_command
 from muzero.storage.runs import check_checkpoint, results_folder, run_folder
 
@@ -255,10 +256,8 @@ def _spread(values: list[float]) -> dict[str, float]:
 
 def describe(report: dict[str, Any]) -> str:
     """Formats a report as one line of text."""
-    if "nash_conv" in report or "mean_return" in report:
-        from muzero.runtime.periodic_evaluation.seats import describe_seats
-
-        return describe_seats(report)
+    if (own := read_reports("describe", report)) is not None:
+        return str(own)
     if "episodes" in report:
         from muzero.metrics.formatting import format_score  # `--help` needs no NumPy
 

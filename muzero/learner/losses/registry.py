@@ -1,7 +1,9 @@
 """The tables of objectives and optional losses. Only these know the families of models."""
 
+from pkgutil import resolve_name
 from typing import Any
 
+from muzero.config.algorithms import own_network
 from muzero.config.learner import LearnerConfig
 from muzero.frozen.losses.board import BoardObjective
 from muzero.frozen.losses.chance import ChanceObjective
@@ -11,7 +13,6 @@ from muzero.frozen.networks.frame_model import FrameModel
 from muzero.learner.auxiliary import AuxiliaryLoss, registered_losses
 from muzero.learner.context import NEXT_OBSERVATION, Context
 from muzero.learner.losses.action_gradient import ActionGradient
-from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.learner.losses.afterstates import AfterstateObjective
 from muzero.learner.losses.changes.categorical import CategoricalObjective
 from muzero.learner.losses.changes.learned_states import LearnedStateObjective
@@ -19,16 +20,13 @@ from muzero.learner.losses.changes.scalar import ScalarObjective
 from muzero.learner.losses.contrast import Contrast
 from muzero.learner.losses.latent import Consistency, LatentPrediction
 from muzero.learner.losses.optional import OptionalLoss
-from muzero.learner.losses.seats import SeatObjective
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.learner.objective import Objective
-from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
 from muzero.network.changes.categorical import CategoricalNetwork
 from muzero.network.changes.learned_states import LearnedStateNetwork
 from muzero.network.changes.scalar import ScalarNetwork
-from muzero.network.seats import SeatNetwork
 
 OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (MuZeroNetwork, False): MuZeroObjective,
@@ -39,10 +37,11 @@ OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (CategoricalNetwork, False): CategoricalObjective,
     (ScalarNetwork, False): ScalarObjective,
     (LearnedStateNetwork, False): LearnedStateObjective,
-    (ActionValueNetwork, False): ActionValueObjective,
-    (SeatNetwork, False): SeatObjective,
 }
-"""By a network's nearest base class, and by whether its environment shows afterstates."""
+"""By a network's nearest base class, and by whether its environment shows afterstates.
+
+The table of algorithms names the objectives of their own networks.
+"""
 
 OPTIONAL_LOSSES: dict[str, tuple[type[OptionalLoss], str]] = {
     "consistency": (Consistency, "consistency_loss_weight"),
@@ -79,8 +78,16 @@ def make_objective(context: Context) -> Objective[Any]:
 
 
 def _objective_type(network: MuZeroNetwork) -> type[Objective[Any]]:
-    keys = ((base, network.spec.shows_afterstates) for base in type(network).__mro__)
-    return next(OBJECTIVES[key] for key in keys if key in OBJECTIVES)
+    has_afterstates = network.spec.shows_afterstates
+    found = (_listed_objective(base, has_afterstates) for base in type(network).__mro__)
+    return next(filter(None, found))
+
+
+def _listed_objective(kind: type, has_afterstates: bool) -> type[Objective[Any]] | None:
+    if not has_afterstates and (own := own_network(kind)):
+        objective: type[Objective[Any]] = resolve_name(own.objective)
+        return objective
+    return OBJECTIVES.get((kind, has_afterstates))
 
 
 def _optional_losses(config: LearnerConfig) -> dict[str, tuple[type[OptionalLoss], float]]:

@@ -56,9 +56,9 @@ from muzero.runtime.assembly.selfplay import make_checks, make_explorers, make_r
 from muzero.runtime.assembly.simulator import check_simulator
 from muzero.runtime.assembly.wins import with_wins
 from muzero.selfplay import SelfPlay
+from muzero.selfplay.interface import Games
 from muzero.selfplay.league_play import LeaguePlay
 from muzero.selfplay.searching import MoveSearcher
-from muzero.selfplay.seats import SeatPlay
 from reanalyze import Refresher
 from reanalyze.single_player import PoolRefresher
 
@@ -184,7 +184,7 @@ class Builder:
         num_games: int | None = None,
         model: SearchModel | None = None,
         seed: np.random.SeedSequence | None = None,
-    ) -> SelfPlay | SeatPlay:
+    ) -> Games:
         """Returns self-play with the untrained network.
 
         Args:
@@ -194,7 +194,7 @@ class Builder:
         """
         num_games = num_games or self.config.selfplay.num_games
         seed = seed or role_seed(self.config, Role.SELFPLAY)
-        made: SelfPlay | SeatPlay = self.algorithm.make("selfplay", self, num_games, seed, model)
+        made: Games = self.algorithm.make("selfplay", self, num_games, seed, model)
         return made
 
     def searching_selfplay(

@@ -35,7 +35,7 @@ from muzero.runtime.fleet.messages import (
 from muzero.runtime.fleet.models import OwnModels
 from muzero.runtime.revision import Revision
 from muzero.selfplay import BEGUN_ANEW, SelfPlay, Totals
-from muzero.selfplay.seats import SeatPlay
+from muzero.selfplay.interface import Games
 from muzero.weights import Arrays, to_tensors
 from reanalyze import Refreshed
 from reanalyze.batch_queue import Assignment
@@ -245,7 +245,7 @@ class SearchWorker:
     def _play(self, lease: Lease, report: LeaseReport) -> None:
         before = [asdict(group.totals) for group in self._groups]
 
-        def play(group: SelfPlay | SeatPlay) -> list[Segment]:
+        def play(group: Games) -> list[Segment]:
             return [
                 segment
                 for _ in range(lease.amount)
@@ -374,7 +374,7 @@ class SearchWorker:
             self._split[what] += time.monotonic() - start
 
 
-def _difference(groups: Sequence[SelfPlay | SeatPlay], before: Sequence[dict[str, int]]) -> Totals:
+def _difference(groups: Sequence[Games], before: Sequence[dict[str, int]]) -> Totals:
     """Returns the increase of the counters since `before`, summed over the groups."""
     return Totals(
         **{

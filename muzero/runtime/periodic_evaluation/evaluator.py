@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from torch import Tensor
 
+from muzero.config.algorithms import read_reports
 from muzero.config.environments import EnvConfig, OpenSpielConfig
 from muzero.config.schema import Config, EvaluationConfig
 from muzero.envs.interface import saved_interface
@@ -28,7 +29,6 @@ from muzero.evaluation.strip import STRIP, keep_strip
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.seeds import Role, role_number, role_seed
 from muzero.runtime.periodic_evaluation.endless import EndlessGames
-from muzero.runtime.periodic_evaluation.seats import seat_objective
 from muzero.runtime.players import agent_player, load_player
 
 PICTURE = "policies/network_and_search"
@@ -307,8 +307,8 @@ def objective(metrics: Mapping[str, float]) -> float | None:
 
     A draw and an undecided game each count as half a win.
     """
-    if (seated := seat_objective(metrics)) is not None:
-        return seated
+    if (own := read_reports("objective", metrics)) is not None:
+        return float(own)
     if "evaluation/score_mean" in metrics:
         return metrics["evaluation/score_mean"]
     results = {

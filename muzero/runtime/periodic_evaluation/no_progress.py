@@ -9,6 +9,7 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.base import BoolArray
+from muzero.config.algorithms import read_reports
 from muzero.envs.actions import ActionArray, ActionSpec
 from muzero.envs.registry import make_env
 from muzero.envs.states import State
@@ -16,7 +17,6 @@ from muzero.envs.whole_batches import simulator_size, whole_batch
 from muzero.evaluation.episodes import evaluate_episodes
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import limited_env
-from muzero.runtime.periodic_evaluation.seats import BASELINE
 
 START_DIVISOR = 3
 """Warnings start after 1 / `START_DIVISOR` of the run."""
@@ -51,7 +51,7 @@ class ProgressCheck:
                 self._best = max(self._best or result, result)
         if step < max(MIN_STEPS, self._builder.config.learner.num_steps / START_DIVISOR):
             return None
-        if scores := _like_random_seats(reports):
+        if scores := read_reports("like_random", reports):
             return f"learner step {step} {scores}: {_ADVICE}"
         for report in reports:
             if "episodes" in report:
@@ -96,21 +96,6 @@ class ProgressCheck:
         finally:
             env.close()
         return report["mean"], report["std"] / sqrt(episodes)
-
-
-def _like_random_seats(reports: Sequence[Mapping[str, Any]]) -> str | None:
-    """Describes the returns of a game with seats if no match is better than random play."""
-    matches = {report["opponent"]: report for report in reports if "mean_return" in report}
-    baseline = matches.pop(BASELINE, None)
-    # Without any spread the sum is constant, and an equilibrium may only draw against random play.
-    if baseline is None or baseline["standard_error"] <= 1e-6 * max(
-        map(abs, baseline["return_by_seat"])
-    ):
-        return None
-    best = max(report["mean_return"] for report in matches.values())
-    if best > baseline["mean_return"] + baseline["standard_error"]:
-        return None
-    return f"returns {best:.4g}, random moves {baseline['mean_return']:.4g}"
 
 
 def _is_stuck(report: Mapping[str, Any], random_score: float) -> bool:

@@ -3,8 +3,10 @@
 import logging
 from collections.abc import Callable
 from dataclasses import replace
+from pkgutil import resolve_name
 from typing import Any
 
+from muzero.config.algorithms import ALGORITHMS, algorithm_of
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.envs.check import copy_problem
@@ -30,9 +32,7 @@ from muzero.layouts.registry import all_layouts, network_layout
 from muzero.network.custom import layout_class
 from muzero.train.resolve import encoder, recorded, scales
 from muzero.train.resolve.command import Choice, unset, with_values
-from muzero.train.resolve.fit import action_values
 from muzero.train.resolve.fit.muzero import layout_entry
-from muzero.train.resolve.fit.seats import complete_seats
 from muzero.train.resolve.game_units import unit_warnings
 from muzero.train.resolve.inheritance import report_differences
 from muzero.train.resolve.rescaling import fit_normalization
@@ -44,10 +44,8 @@ RULES: tuple[Callable[[Config, TaskDescription], Choice], ...] = (
     scales.choose_chance,
     scales.choose_scales,
     scales.choose_revisit_cost,
-    action_values.choose_inputs,
-    action_values.choose_exploration,
 )
-"""Each sees the choices of those before it."""
+"""Each sees the choices of those before it. The rules of the algorithms follow them."""
 _PROBED = (
     *("env.action_repeat", "env.reward_scale", "env.stochastic", "env.normalize_observations"),
     *("search.min_value_range", "selfplay.held_action_rate"),
@@ -68,14 +66,15 @@ class Completion:
         """Returns the complete config. A game with seats is not probed."""
         task = None
         adapted = saved_interface(self.config.env)
-        if self.config.env.seats:
-            self.config = complete_seats(self.config)
+        if complete := algorithm_of(self.config).choices.without_probe:
+            self.config = resolve_name(complete)(self.config)
             self.config.env = describe_env(self.config.env)
             self._apply(Choice({}, "the task asks for no other value"))
         else:
             task = self._describe()
             self._check_rewards()
-            for rule in RULES:
+            own = (resolve_name(x) for each in ALGORITHMS.values() for x in each.choices.rules)
+            for rule in (*RULES, *own):
                 self._apply(rule(self.config, task or TaskDescription()))
             self._normalize()
         if self.config.network.transition == "auto":
@@ -121,7 +120,9 @@ class Completion:
             times, reason = probe.action_repeat(self.config)
             self._apply(Choice({"env.action_repeat": times}, reason))
         if is_probed and unset(given, {"env.previous_action": None}):
-            self._apply(action_values.choose_history(self.config, probe.describe(self.config)))
+            task = probe.describe(self.config)
+            if history := algorithm_of(self.config).choices.history:
+                self._apply(resolve_name(history)(self.config, task))
         if self.config.env.num_stacked_frames != given.env.num_stacked_frames:
             self.config.env = describe_env(self.config.env)
             self._save(FOUND_HISTORY, True)

@@ -5,7 +5,7 @@ from dataclasses import MISSING, fields
 from typing import NamedTuple
 
 from muzero.config.algorithms import ALGORITHMS, FEATURES
-from muzero.config.checks import action_values, layouts
+from muzero.config.checks import layouts
 from muzero.config.networks import FRAMES_SETTINGS
 from muzero.config.schema import NETWORKS
 from muzero.layouts.base import BaseLayout, Layout, TrackedLayout
@@ -28,37 +28,26 @@ class Requirements(NamedTuple):
     """They apply to overrides only, since the model replaces or ignores the values of presets."""
 
 
-def _off(algorithm: str) -> Supported:
+def features_off(algorithm: str) -> Supported:
     """Returns the values that turn off the features which an algorithm lacks."""
     lacking = (FEATURES[x] for x in FEATURES if not ALGORITHMS[algorithm].supports(x))
     return {name: (value,) for feature in lacking for name, value in feature.off.items()}
 
 
-def _defaults(*names: str) -> Supported:
+def defaults(*names: str) -> Supported:
+    """Returns that these settings have to keep their defaults."""
     return dict.fromkeys(names, (DEFAULT,))
 
 
-ACTION_VALUES = Requirements(
-    "mlp",
-    _off("action_values"),
-    {
-        **_defaults(*(x for x in action_values.LATENT_ONLY if x not in layouts.IMAGINATION)),
-        **_defaults("network.latent_size", "network.num_chance_codes"),
-        "network.action_values": (True,),
-        "network.transition": ("auto", "latent"),
-        "targets.bootstrap": ("search",),
-        "env.stochastic": (False,),
-    },
-)
 _CHANGES = {
-    **_defaults("network.num_chance_codes", "network.projection_size", "network.memory"),
-    **_defaults("network.latent_size", "network.residual_dynamics"),
-    **_defaults("network.num_dynamics_blocks", "network.spatial_policy", *FRAMES_SETTINGS),
+    **defaults("network.num_chance_codes", "network.projection_size", "network.memory"),
+    **defaults("network.latent_size", "network.residual_dynamics"),
+    **defaults("network.num_dynamics_blocks", "network.spatial_policy", *FRAMES_SETTINGS),
     "network.transition": ("changes",),
 }
 _ONE_PLAYER = {
-    **_defaults(*layouts.OF_UNROLLS, *layouts.OF_STORED_TARGETS),
-    **_defaults(*ALGORITHMS["action_values"].own_settings),
+    **defaults(*layouts.OF_UNROLLS, *layouts.OF_STORED_TARGETS),
+    **defaults(*ALGORITHMS["action_values"].own_settings),
     "learner.num_unroll_steps": (1,),
     "network.norm": ("batch",),
     "search.root_value": ("policy",),
@@ -68,8 +57,8 @@ _ONE_PLAYER = {
 }
 # Only chance codes let a search or an unroll continue after an afterstate.
 _AFTERSTATES = {
-    **_defaults("learner.afterstate_value_loss_weight", "learner.commitment_loss_weight"),
-    **_defaults("learner.chance_loss_weight", "selfplay.reuse_subtree"),
+    **defaults("learner.afterstate_value_loss_weight", "learner.commitment_loss_weight"),
+    **defaults("learner.chance_loss_weight", "selfplay.reuse_subtree"),
     **dict.fromkeys(("search.max_depth", "selfplay.max_depth", "learner.num_unroll_steps"), (1,)),
     "env.stochastic": (False,),
 }
@@ -77,7 +66,7 @@ _OF_SEARCH_VALUES = ("targets.td_lambda", "targets.correction")
 """With another `targets.bootstrap`, the latent model does not support them either."""
 CHANCE_CODES = Requirements(
     "mlp",
-    _defaults("selfplay.reuse_subtree", "search.num_sampled_actions", "runtime.inference"),
+    defaults("selfplay.reuse_subtree", "search.num_sampled_actions", "runtime.inference"),
     {},
 )
 
@@ -85,7 +74,7 @@ CHANCE_CODES = Requirements(
 def of_layout(layout: BaseLayout, *, has_afterstates: bool = False) -> Requirements:
     """Returns the requirements of `algorithm=muzero` with this layout."""
     backbone, encoder = ("custom", "auto") if layout.model is None else layout.model[1:3]
-    always = dict(_off("muzero"))
+    always = dict(features_off("muzero"))
     stated = {**_CHANGES, "network": ("mlp",) if backbone == "mlp" else ()}
     stated["network.encoder"] = (encoder, "auto")
     if isinstance(layout, Layout):

@@ -6,7 +6,9 @@ value differences between moves.
 
 import logging
 import math
+from pkgutil import resolve_name
 
+from muzero.config.algorithms import algorithm_of
 from muzero.config.discount import fit_discount
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
@@ -16,7 +18,6 @@ from muzero.envs.interface import SUPPORT_SETTINGS
 from muzero.envs.registry import make_spec
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.registry import tracked_layout
-from muzero.network.action_values.network import SMALLEST_UNIT
 from muzero.network.checks import network_problems
 from muzero.runtime.assembly.networks import network_spec
 from muzero.train.resolve.command import Choice, Settings, unset, with_values
@@ -81,17 +82,12 @@ def choose_scales(config: Config, task: TaskDescription) -> Choice:
     env = config.env
     if not isinstance(env, GymConfig):
         return Choice({}, "")
-    if config.network.has_action_values:
-        # Running statistics follow the returns, so their scale only has to start out reasonable.
-        unit = max(task.largest_return or 1.0, SMALLEST_UNIT)
-        settings: Settings = {"env.reward_scale": _round(1.0 / unit)}
-    else:
-        settings = _scale_and_supports(config, env, task)
+    settings: Settings = resolve_name(algorithm_of(config).choices.scales)(config, env, task)
 
     # The network's value noise is small compared with a rare large reward, but not with the many
     # small rewards of a long episode.
     part = RANGE_SHARE * task.largest_reward * (env.reward_scale or settings["env.reward_scale"])
-    settings["search.min_value_range"] = _round(min(max(part, FINEST_RANGE), WIDEST_RANGE))
+    settings["search.min_value_range"] = round_scale(min(max(part, FINEST_RANGE), WIDEST_RANGE))
     reason = (
         f"{task.num_steps:,} random moves gave rewards of up to {task.largest_reward:g} and "
         f"returns of up to {task.largest_return:.3g}"
@@ -129,7 +125,8 @@ def _obstacles(config: Config) -> list[str]:
     return [*map(str, problems(config)), *network_problems(config.network, spec)]
 
 
-def _scale_and_supports(config: Config, env: GymConfig, task: TaskDescription) -> Settings:
+def scale_and_supports(config: Config, env: GymConfig, task: TaskDescription) -> Settings:
+    """Returns the reward scale, and the supports that hold the scaled returns."""
     if env.reward_scale is None and not task.has_finished:
         logger.warning(
             "%s: no episode ended within %s random moves, so the reward scale and the "
@@ -140,7 +137,7 @@ def _scale_and_supports(config: Config, env: GymConfig, task: TaskDescription) -
         )
     furthest = max(map(abs, env.return_bounds or [math.inf]))
     is_known = 0.0 < furthest < math.inf
-    scale = _round(1.0 / (task.largest_return or (furthest if is_known else 1.0)))
+    scale = round_scale(1.0 / (task.largest_return or (furthest if is_known else 1.0)))
     reach = furthest * scale if is_known else _largest_return(task, config.targets.gamma)
 
     network = config.network
@@ -177,6 +174,6 @@ def _largest_return(task: TaskDescription, discount: float) -> float:
     return max(task.mean_reward * horizon / task.largest_return, LEAST_REACH)
 
 
-def _round(scale: float) -> float:
+def round_scale(scale: float) -> float:
     """Rounds to two significant digits, for readability."""
     return float(f"{scale:.1e}")

@@ -1,1 +1,0 @@
-"""Agents, matches and exact exploitability for games with seats."""

@@ -1,1 +1,0 @@
-"""The network with an ensemble of action values, the default for single-player tasks."""
