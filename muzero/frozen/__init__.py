@@ -1,5 +1,5 @@
-"""Models that released recipes and saved runs use, and that are no longer developed.
+"""Superseded models, which a run gets only if its settings name them.
 
-They stay accepted and tested. Maintained code does not import them; only the tables of models,
-objectives and compiled evaluators name them.
+They stay accepted and tested, but are no longer developed. No automatic choice selects them, and
+only the tables of models and objectives import them.
 """

@@ -5,20 +5,20 @@ from functools import partial
 from pkgutil import resolve_name
 from typing import Any, NamedTuple
 
+from muzero.accel.inference.chance_mlp import FusedStochasticMLP
 from muzero.accel.inference.mlp import FusedMLP
 from muzero.accel.inference.resnet import FusedResNet, is_fusable
 from muzero.accel.interface import Evaluator
 from muzero.accel.standard_layers import has_builtin_layers
 from muzero.accel.verification import report_edited_layer, report_mismatch
 from muzero.config.algorithms import own_network
-from muzero.frozen.compiled import FusedStochasticMLP
-from muzero.frozen.networks.chance_mlp import StochasticMLP
 from muzero.inference.board_evaluator import BoardEvaluator, prefers_transform
 from muzero.inference.grid_evaluator import GridEvaluator
 from muzero.inference.kernel_check import NUM_POSITIONS, MakeEvaluator, evaluator_difference
 from muzero.layouts.board.network import BoardNetwork
 from muzero.layouts.grid.network import GridNetwork
 from muzero.network.base import MuZeroNetwork
+from muzero.network.chance_mlp import StochasticMLP
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
 

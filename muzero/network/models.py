@@ -6,17 +6,19 @@ from pkgutil import resolve_name
 from typing import Any
 
 from muzero.config.networks import MLPConfig, NetworkConfig
-from muzero.frozen.networks import (
-    board_model,
-    chance_mlp,
-    chance_resnet,
-    efficientzero,
-    frame_model,
-    value_prefix,
-)
+from muzero.frozen.networks import board_model, frame_model
 from muzero.layouts.base import BaseLayout
 from muzero.layouts.registry import built_in_layouts
-from muzero.network import custom, encoder, mlp, resnet
+from muzero.network import (
+    chance_mlp,
+    chance_resnet,
+    custom,
+    efficientzero,
+    encoder,
+    mlp,
+    resnet,
+    value_prefix,
+)
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.encoders.choice import choose_encoder, is_packed
 from muzero.network.encoders.images import IMAGE_ENCODERS

@@ -15,7 +15,6 @@ from muzero.algorithms.action_values.loss import ActionValueObjective
 from muzero.algorithms.action_values.network import ActionValueNetwork
 from muzero.config.learner import LearnerConfig
 from muzero.config.networks import MLPConfig, ResNetConfig
-from muzero.frozen.networks.chance_mlp import StochasticMLP
 from muzero.inference import LocalModel
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
 from muzero.layouts.board.network import BoardNetwork, Tower
@@ -23,6 +22,7 @@ from muzero.layouts.grid.layers import GridTower
 from muzero.layouts.grid.transition import GridTransition
 from muzero.learner import Learner
 from muzero.network import NetworkSpec, StepNorm2d, make_network
+from muzero.network.chance_mlp import StochasticMLP
 from muzero.network.layers import ConvNorm, LatentScaling, ResidualBlock
 from muzero.network.mlp import Trunk
 from muzero.network.support import Support

@@ -11,15 +11,15 @@ from mcts import Search, SearchSettings, run
 from mcts.base import ModelOutput, RootOutput, Selection
 from mcts.chance import AlternatingModel
 from mcts.layout import DEPTH, FIRST_INT
+from muzero.accel.inference.chance_mlp import FusedStochasticMLP
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
-from muzero.frozen.compiled import FusedStochasticMLP
-from muzero.frozen.networks.chance_mlp import StochasticMLP
 from muzero.inference import LocalModel, StochasticLocalModel
 from muzero.inference.evaluators import StochasticEvaluator
 from muzero.inference.local import make_evaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network import NetworkSpec
 from muzero.network.chance import StochasticNetwork
+from muzero.network.chance_mlp import StochasticMLP
 from tests.accel.test_bfloat16 import ULP, rounding
 from tests.inference.test_local import (
     BOARD,

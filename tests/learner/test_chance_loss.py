@@ -9,9 +9,9 @@ import torch
 
 from muzero.config.learner import LearnerConfig
 from muzero.config.networks import MLPConfig
-from muzero.frozen.losses.chance import edge_mask, following_observations
 from muzero.learner import Learner
 from muzero.learner.inputs import to_inputs
+from muzero.learner.losses.chance import edge_mask, following_observations
 from muzero.network import MuZeroNetwork
 from tests.learner.small import loss_of
 from tests.learner.test_loss import CPU, NO_WEIGHTS, SPEC, WEIGHTS, inputs_of, naive_loss

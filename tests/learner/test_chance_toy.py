@@ -7,9 +7,9 @@ import torch
 from mcts import Search, SearchSettings, run
 from muzero.config.learner import LearnerConfig
 from muzero.config.networks import MLPConfig
-from muzero.frozen.losses.chance import following_observations
 from muzero.inference.stochastic import StochasticLocalModel
 from muzero.learner import Learner
+from muzero.learner.losses.chance import following_observations
 from muzero.network import NetworkSpec, make_network
 from muzero.network.chance import StochasticNetwork
 from muzero.replay.batch import Batch

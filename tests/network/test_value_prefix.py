@@ -8,11 +8,11 @@ from torch.nn import functional as F
 from mcts.base import Selection
 from muzero.config.learner import LearnerConfig
 from muzero.config.networks import ResNetConfig
-from muzero.frozen.networks.value_prefix import ValuePrefixResNet
 from muzero.inference.local import LocalModel
 from muzero.learner import Learner
 from muzero.network import NetworkSpec, make_network
 from muzero.network.layers import scale_latent
+from muzero.network.value_prefix import ValuePrefixResNet
 from tests.learner.conftest import random_batch
 from tests.network.small import trained
 

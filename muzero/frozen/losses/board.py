@@ -7,10 +7,10 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.frozen.losses.chance import following_observations
 from muzero.frozen.networks.board_model import BoardModel
 from muzero.learner.context import NEXT_OBSERVATION
 from muzero.learner.inputs import Inputs
+from muzero.learner.losses.chance import following_observations
 from muzero.learner.losses.cross_entropy import Part, scaled_sum
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.network.base import Unrolled

@@ -7,11 +7,11 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from muzero.envs.states import AFTERSTATE
-from muzero.frozen.losses.chance import following_observations
 from muzero.frozen.networks.frame_model import FrameModel
 from muzero.learner.context import NEXT_OBSERVATION, ORIGINAL_IMAGES
 from muzero.learner.inputs import Inputs
 from muzero.learner.losses.afterstates import afterstate_targets
+from muzero.learner.losses.chance import following_observations
 from muzero.learner.losses.cross_entropy import Part, cross_entropy, scaled_sum
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.network.base import Unrolled

@@ -1,4 +1,4 @@
-"""Networks with predicted frames, chance codes or a value prefix.
+"""Networks that predict frames (`network.transition=frames`).
 
 `frame_model.py` is for games of chance, and `board_model.py` for deterministic board games. Layers
 that were designed for one game are in files named after it. They contain no rules, but their

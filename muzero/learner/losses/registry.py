@@ -6,7 +6,6 @@ from typing import Any
 from muzero.config.algorithms import own_network
 from muzero.config.learner import LearnerConfig
 from muzero.frozen.losses.board import BoardObjective
-from muzero.frozen.losses.chance import ChanceObjective
 from muzero.frozen.losses.frames import FrameObjective
 from muzero.frozen.networks.board_model import BoardModel
 from muzero.frozen.networks.frame_model import FrameModel
@@ -14,6 +13,7 @@ from muzero.learner.auxiliary import AuxiliaryLoss, registered_losses
 from muzero.learner.context import NEXT_OBSERVATION, Context
 from muzero.learner.losses.action_gradient import ActionGradient
 from muzero.learner.losses.afterstates import AfterstateObjective
+from muzero.learner.losses.chance import ChanceObjective
 from muzero.learner.losses.changes.categorical import CategoricalObjective
 from muzero.learner.losses.changes.learned_states import LearnedStateObjective
 from muzero.learner.losses.changes.scalar import ScalarObjective

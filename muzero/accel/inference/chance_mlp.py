@@ -6,7 +6,7 @@ from torch import Tensor
 
 from muzero.accel.inference.mlp import FusedFunctions
 from muzero.accel.interface import Answer, FloatArray, Rows
-from muzero.frozen.networks.chance_mlp import StochasticMLP
+from muzero.network.chance_mlp import StochasticMLP
 
 
 class FusedStochasticMLP(FusedFunctions[StochasticMLP]):

@@ -11,13 +11,13 @@ import torch
 from torch import Tensor, nn
 
 from muzero.config.networks import ResNetConfig
-from muzero.frozen.networks.value_prefix import ValuePrefixResNet
 from muzero.network.base import NetworkSpec, Unrolled
 from muzero.network.layers import ActionPlanes, ConvNorm, ResidualBlock, halve_gradient
 from muzero.network.resnet import ResNetNetwork, resnet_options
 from muzero.network.step_norm import StepNorm1d
 from muzero.network.support import Support
 from muzero.network.towers import Downsample, Towers
+from muzero.network.value_prefix import ValuePrefixResNet
 
 SECOND_HALVING = 3
 """The index of that convolution in a `Downsample`."""
