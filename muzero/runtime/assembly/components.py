@@ -45,6 +45,7 @@ from muzero.replay.buffer import ReplayBuffer
 from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.assembly.initial_weights import load_initial_weights
 from muzero.runtime.assembly.league import join_league
+from muzero.runtime.assembly.lookahead import make_deepening, selfplay_lookahead
 from muzero.runtime.assembly.networks import network_spec
 from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_planner, agent_plans
 from muzero.runtime.assembly.play import play_leaves, play_search
@@ -239,14 +240,15 @@ class Builder:
     ) -> MoveSearcher:
         """Returns the searcher for the learner's own moves."""
         config = self.config
-        parts: tuple[SearchModel | ModelPair, Search | SearchPair]
+        searched: SearchModel | ModelPair
         if model is None:
-            parts = self.searcher(num_games, settings)
+            searched, tree = self.searcher(num_games, settings)
         else:
-            parts = model, self.search(num_games, settings, trains=True)
+            searched, tree = model, self.search(num_games, settings, trains=True)
         may_skip_model = config.reanalyze.imagines and not config.network.num_latent_steps
         return MoveSearcher(
-            *parts,
+            searched,
+            selfplay_lookahead(config, self.spec, searched, settings) or tree,
             settings,
             config.selfplay,
             root_value=config.search.root_value,
@@ -266,9 +268,11 @@ class Builder:
 
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
         """Returns a searcher for the moves of a league opponent."""
+        model = self.model(num_games, settings.num_simulations, settings.max_depth)
+        lookahead = selfplay_lookahead(self.config, self.spec, model, settings)
         return MoveSearcher(
-            self.model(num_games, settings.num_simulations, settings.max_depth),
-            self.search(num_games, settings, trains=True),
+            model,
+            lookahead or self.search(num_games, settings, trains=True),
             settings,
             self.config.selfplay,
             root_value=self.config.search.root_value,
@@ -421,7 +425,7 @@ class Builder:
     def _agent(
         self, model: SearchModel, settings: SearchSettings | None, batch_size: int, noise: float
     ) -> Agent:
-        return Agent(
+        agent = Agent(
             model,
             settings and with_wins(settings, self.config, self.spec),
             num_actions=self.spec.num_actions,
@@ -434,6 +438,8 @@ class Builder:
             idle_reward=self.config.search.idle_reward,
             check_observation=self._conversion_check(),
         )
+        agent.actor.deepening = make_deepening(self.config, self.spec, model, agent.settings)
+        return agent
 
     def model(
         self, batch_size: int, num_simulations: int, max_depth: int | None = None

@@ -10,6 +10,7 @@ from muzero.evaluation.play_search import PlaySearch
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, SearchModel
 from muzero.network.base import ILLEGAL_PENALTY
+from muzero.runtime.assembly.lookahead import deepens
 from muzero.runtime.assembly.wins import has_chance, pays_only_at_end, with_wins
 
 DEFAULT_LEAVES = 16
@@ -32,7 +33,7 @@ def play_leaves(config: Config, spec: EnvSpec, num_chance_outcomes: int) -> int:
     count = config.evaluation.play_leaves
     reason = _why_unsupported(config, spec, has_chance_nodes=num_chance_outcomes > 0)
     if count is None:
-        return 0 if reason else DEFAULT_LEAVES
+        return 0 if reason or deepens(config, spec) else DEFAULT_LEAVES
     if count and reason:
         raise ValueError(
             f"evaluation.play_leaves={count} is not supported, because {reason}; set it to 0"
