@@ -292,9 +292,6 @@ class SpritesConfig(NetworkConfig):
     """Above 0, the transition works on a learned state, and training unrolls it for this many
     steps. Self-play and reanalyze then search it. With 0, it predicts how each sprite moves.
     New runs choose 3."""
-    view_channels: int = limited(0, Range(0, 256))
-    """With latent dynamics: learned features of each patch of the screen, for scenery that the
-    sprites omit. In Atari, 8 [lower some scores](methods.md#sprites)."""
     reward_unit: float = limited(0.25, POSITIVE)
     """The reward that an output of 1 of the transition stands for."""
     brightness_unit: float = limited(0.05, POSITIVE)

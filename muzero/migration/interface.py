@@ -25,17 +25,20 @@ _LAYOUT_FIELDS: dict[str, dict[str, Any]] = {
         "gates_inputs": False,
         "shares_sides": False,
     },
-    "sprites": {"avatar_colour": -1},
+    "sprites": {"avatar_colour": -1, "patch_channels": 0},
     "table": {"units": None},
 }
 """The fields that a layout of version 0 may lack, with the values that it behaved as."""
 
 
-def migrate_interface(env: Mapping[str, Any], version: int, *, has_rules: bool = False) -> Any:
+def migrate_interface(
+    env: Mapping[str, Any], version: int, *, has_rules: bool = False, patch_channels: int = 0
+) -> Any:
     """Returns `env.interface` as this release would have saved it, given the section `env`.
 
     Args:
         has_rules: Whether the run searches with the rules.
+        patch_channels: The removed setting `network.view_channels`, which is now in the layout.
     """
     text = env["interface"]
     if not isinstance(text, str):
@@ -45,7 +48,9 @@ def migrate_interface(env: Mapping[str, Any], version: int, *, has_rules: bool =
         _translate_settings(entries.get("settings", {}))
         if version == 0:
             entries = _from_version_0(entries, has_seats=env["seats"])
-    except (ValueError, TypeError, AttributeError):
+        if patch_channels:
+            entries["layout"]["sprites"]["patch_channels"] = patch_channels
+    except (ValueError, TypeError, AttributeError, KeyError):
         return text  # whatever reads a damaged description reports it, with the remedy
     # Nothing tested its copies for hidden information.
     if version == 0 and has_rules and env["kind"] == "gym":

@@ -66,8 +66,12 @@ def migrate(saved: Mapping[str, Any], source: Path) -> Settings:
     _drop_removed(settings, source)
     translate_env(settings["env"])
     translate_network(settings["network"], settings["env"])
-    has_rules = settings["search"]["dynamics"] == "rules"
-    settings["env"]["interface"] = migrate_interface(settings["env"], version, has_rules=has_rules)
+    settings["env"]["interface"] = migrate_interface(
+        settings["env"],
+        version,
+        has_rules=settings["search"]["dynamics"] == "rules",
+        patch_channels=settings["network"].pop("view_channels", 0),
+    )
     return settings
 
 

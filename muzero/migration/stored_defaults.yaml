@@ -121,7 +121,6 @@ network=sprites:
   head_hidden_size: 128
   advantage_rank: 6
   latent_steps: 0
-  view_channels: 0
   reward_unit: 0.25
   brightness_unit: 0.05
   other_sprites_weight: 0.15

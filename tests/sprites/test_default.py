@@ -29,7 +29,7 @@ def test_flat_screens_get_sprites_and_refreshed_returns(command):
     config = adapted(command)
     assert (algorithm_of(config).name, config.network.kind) == ("muzero", "sprites")
     assert config.env.sprites and config.reanalyze.imagines
-    assert config.network.latent_steps == 3 and config.network.view_channels == 0
+    assert config.network.latent_steps == 3
 
 
 @pytest.mark.medium

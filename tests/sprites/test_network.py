@@ -1,5 +1,7 @@
 """The network of sprites."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 import torch
@@ -80,8 +82,9 @@ def test_screen_patches_equal_a_strided_convolution():
 
 
 def test_latent_state_depends_on_the_screen_patches(frames):
-    spec = NetworkSpec(observation_shape=(FRAME_SIZE,), num_actions=3, state_layout=SPRITES)
-    config = SpritesConfig(transition="changes", latent_steps=3, view_channels=4)
+    sprites = replace(SPRITES, patch_channels=4)
+    spec = NetworkSpec(observation_shape=(FRAME_SIZE,), num_actions=3, state_layout=sprites)
+    config = SpritesConfig(transition="changes", latent_steps=3)
     network = make_network(config, spec, 0)
     network.to_state(frames)[:, 0].sum().backward()
     assert network.representation.view.patch.weight.grad.abs().sum() > 0

@@ -21,6 +21,7 @@ from muzero.play.episode import Episode
 from muzero.runtime.assembly.components import Builder
 from tests.grids.test_runs import weights
 from tests.play.games import TwoCheckpoints
+from tests.promises.archives import unpack
 from tests.sprites.games import TASK, Rain
 from tests.typed import type_command
 
@@ -60,10 +61,12 @@ def test_a_warm_start_keeps_the_weights_and_the_avatar(run, latent_steps, tmp_pa
     assert make_spec(load_config(warm.folder).env).state_layout.avatar_colour == 0x00C800
 
 
-def test_a_warm_start_keeps_the_patches_of_its_source(tmp_path):
-    source = muzero.train(*SMALL, "network.view_channels=8", f"run_dir={tmp_path / 'source'}")
-    warm = muzero.train(*SMALL, f"init_from={source.folder}", f"run_dir={tmp_path / 'warm'}")
-    assert weights(warm).keys() == weights(source).keys()
+def test_a_warm_start_keeps_the_patches_of_a_stored_run(tmp_path):
+    source = muzero.Run(unpack("format_1_b1b35624.tar.xz", tmp_path) / "sprite_patches")
+    task = "env=gym", f"env.id={load_config(source.folder).env.id}", "debug=smoke"
+    settings = "learner.num_steps=2", "evaluation.games=0", f"run_dir={tmp_path / 'warm'}"
+    warm = muzero.train(*task, *settings, f"init_from={source.folder}")
+    assert len(weights(warm)["network/representation.view.patch.weight"]) == 4
 
 
 def test_the_probe_counts_against_the_budget(tmp_path, monkeypatch):

@@ -98,8 +98,6 @@ def unused(config: Config) -> Unused:
         yield OF_UNROLLS, "a single-player layout learns from single steps of exact states"
     if config.network.num_latent_steps:
         yield COUPLINGS["motion"].triggers, "network.latent_steps is above 0"
-    else:
-        yield ("network.view_channels",), "network.latent_steps is 0"
     if config.reanalyze.imagines:
         yield OF_STORED_TARGETS, "reanalyze.positions is imagined"
     else:

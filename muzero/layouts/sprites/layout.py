@@ -61,6 +61,9 @@ class Sprites(TrackedLayout):
     """`[2, 4]` the median and the spread of its x, y, width and height."""
     background: FloatArray
     """`[SCREEN_SIDE ** 2]` the mean view of the screen."""
+    patch_channels: int = 0
+    """Learned features of each patch of that view. They lowered scores, so only stored runs and
+    their warm starts have any."""
 
     @classmethod
     def unknown(cls) -> Sprites:

@@ -87,7 +87,7 @@ def build(config: SpritesConfig, spec: NetworkSpec, **supports: Support) -> Scal
         spec,
         reward_support=supports["reward_support"],
         state_size=size,
-        representation=SpriteSummary(*arguments, config.view_channels),
+        representation=SpriteSummary(*arguments, sprites.patch_channels),
         prediction=SpritePrediction(hidden, spec.num_actions, config),
         transition=LatentTransition(
             size,

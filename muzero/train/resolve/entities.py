@@ -239,7 +239,7 @@ def _inherited(config: Config) -> Settings:
         return {}
     settings: Settings = {"targets.discount": source.targets.discount}
     widths = _WIDTHS if config.network.size is None else ()
-    for name in ("latent_steps", "view_channels", *widths):
+    for name in ("latent_steps", *widths):
         if hasattr(source.network, name):
             settings[f"network.{name}"] = getattr(source.network, name)
     return settings
