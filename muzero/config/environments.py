@@ -145,8 +145,8 @@ class GymConfig(EnvConfig):
     structured_observations: bool = False
     """Keep the parts of a Dict or Tuple observation
     [separate](extending.md#structured-observations): images keep their shape and dtype and get a
-    convolutional encoder, and custom encoders receive the parts by name. `env=gym` sets it. False
-    flattens all parts into one vector.
+    convolutional encoder, and custom encoders receive the parts by name. False flattens all parts
+    into one vector.
     """
     previous_action: bool | None = False
     """Add the action that led to each frame to that frame: discrete choices one-hot, and zeros at
@@ -156,9 +156,9 @@ class GymConfig(EnvConfig):
     normalize_observations: bool | None = False
     """Standardize observations with the mean and standard deviation of random play. The statistics
     are fixed before training, shared by all actors and saved with the agent. Discrete, bool and
-    uint8 parts are left as they are. With null, which `env=gym` sets, a new run rescales a part by
-    its range in random play, and only if a feature or channel is too small, too large or too far
-    from 0 for the network.
+    uint8 parts are left as they are. With null, a new run rescales a part by its range in random
+    play, and only if a feature or channel is too small, too large or too far from 0 for the
+    network.
     """
     sprites: bool = False
     """Read an image as a table of [moving objects](atari.md#sprites). A new run sets this if

@@ -145,8 +145,7 @@ class MLPConfig(NetworkConfig):
     """Widths of the hidden layers of each function."""
     norm: str = one_of("batch", "none", default="none")
     """`batch` adds BatchNorm after each hidden layer (folded for inference); `none` adds nothing.
-    `network=mlp` sets `batch`, although the schema's default is `none`. Action values use it only
-    in the `conv` and `motion` encoders.
+    Action values use it only in the `conv` and `motion` encoders.
     """
     num_channels: int = limited(0, AT_LEAST_0)
     """Channels of the image encoders; 0 uses 32."""
