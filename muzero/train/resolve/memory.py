@@ -30,7 +30,8 @@ def fit_memory(command: Command) -> Command:
     derived = saved_interface(config.env)[DERIVED]
     env = with_interface(describe_env(config.env), **{DERIVED: derived})
     on_cpu = replace(config.runtime, device="cpu")
-    footprint = Footprint.of(Builder.of(replace(config, env=env, runtime=on_cpu)))
+    # The weights of `init_from` are not read yet, and do not change any size.
+    footprint = Footprint.of(Builder.of(replace(config, env=env, runtime=on_cpu, init_from=None)))
     room = Room.of(config)
 
     def missing(settings: Settings) -> float:
