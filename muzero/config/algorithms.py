@@ -255,9 +255,7 @@ _ROWS = (
     Algorithm(
         name="muzero",
         example="env=open_spiel env.game=tic_tac_toe",
-        is_used=lambda config: (
-            config.network.has_entities or config.network.transition == "changes"
-        ),
+        is_used=lambda config: config.network.is_scalar or config.network.reads_layout,
         fit="muzero.train.resolve.fit.muzero:fit",
         requirements="muzero.train.resolve.fit.muzero:requirements",
         lacks={("codes", "losses"): "network.transition=changes has no learned latent state"},
@@ -299,7 +297,7 @@ def algorithm_problems(config: Config) -> Iterator[Problem]:
     """Yields each setting that the config's algorithm does not support."""
     algorithm = algorithm_of(config)
     lacking = {algorithm.why_not(key): feature.off for key, feature in FEATURES.items()}
-    alternative = None if config.network.has_entities else algorithm.alternative
+    alternative = None if config.network.is_scalar else algorithm.alternative
     found: dict[str, Problem] = {}
     for reason, settings in (*lacking.items(), *algorithm.requires.items()):
         for name, needed in settings.items() if reason else ():

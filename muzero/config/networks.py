@@ -112,15 +112,22 @@ class NetworkConfig:
         return "latent" if self.transition == "auto" else self.transition
 
     @property
-    def has_entities(self) -> bool:
-        """Whether it is the network of a single-player layout."""
+    def reads_layout(self) -> bool:
+        """Whether its states are those of a layout, whose changes it predicts."""
+        return self.transition == "changes"
+
+    @property
+    def is_scalar(self) -> bool:
+        """Whether it is a `ScalarNetwork`, the model of `algorithm=muzero` for one player."""
         return self.may_compare_states or isinstance(self, TableConfig | SpritesConfig)
+
+    has_entities = is_scalar
 
     @property
     def may_compare_states(self) -> bool:
         """Whether its states may be bits. A user's layout is checked when it has been imported."""
         if isinstance(self, CustomNetworkConfig):
-            return self.transition == "changes"
+            return self.reads_layout
         return isinstance(self, ResNetConfig) and self.encoder == "grid"
 
     @property

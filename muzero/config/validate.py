@@ -215,13 +215,6 @@ def _search(config: Config, facts: Facts) -> Iterator[Problem]:
                 "other processes",
                 "set env.vectorization to sync",
             )
-        if config.network.has_entities and getattr(config.env, "stochastic", None):
-            yield Problem(
-                "env.stochastic",
-                "is true, but the search of a grid or table has no chance nodes: it samples one "
-                "outcome for each move",
-                "set it to false",
-            )
         if config.reanalyze.fresh_fraction > 0 and not config.reanalyze.imagines:
             yield Problem(
                 "reanalyze.fresh_fraction",

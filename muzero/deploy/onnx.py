@@ -27,7 +27,6 @@ from muzero.deploy.single_frames import StackedInput, with_single_frames
 from muzero.envs.gym.frames import MASK
 from muzero.envs.interface import takes_single_frames
 from muzero.host.extras import install_extra
-from muzero.layouts.registry import tracked_layout
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
 from muzero.runtime.assembly.components import Builder
@@ -103,7 +102,7 @@ def search_files(
                 model = _with_single_frames(model, module, inputs)
         files[f"{name}.onnx"] = model
         texts = meanings(name, own_meanings)
-        if tracked_layout(builder.config.env):
+        if builder.config.env.tracker:
             texts["observation"] = "The output of a tracker; see frame.description."
         models[name] = {
             "file": f"{name}.onnx",

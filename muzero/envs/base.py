@@ -14,7 +14,7 @@ import numpy.typing as npt
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
-from muzero.layouts.base import BaseLayout, Layout
+from muzero.layouts.base import BaseLayout
 
 FloatArray = npt.NDArray[np.float32]
 IntArray = npt.NDArray[np.int32]
@@ -136,12 +136,6 @@ class EnvSpec:
                 f"{self.name}: chance_channels={chance} must be distinct indices on a frame's "
                 f"first axis, 0 to {self.frame_shape[0] - 1}"
             )
-
-    @property
-    def entities(self) -> Layout | None:
-        """The `state_layout` of a single-player task."""
-        layout = self.state_layout
-        return layout if isinstance(layout, Layout) else None
 
     @property
     def observation_shape(self) -> tuple[int, ...]:

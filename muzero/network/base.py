@@ -14,7 +14,7 @@ from torch import Tensor, nn
 
 from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.envs.symmetry import Symmetries
-from muzero.layouts.base import BaseLayout, Layout
+from muzero.layouts.base import BaseLayout
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
 from muzero.network.support import Support
@@ -74,12 +74,6 @@ class NetworkSpec:
     """Whether the network's `root` uses action masks, so that a search has to pass them."""
     return_bounds: tuple[float, float] | None = None
     """Lowest and highest return, in training units. Supports without a set range fit them."""
-
-    @property
-    def entities(self) -> Layout | None:
-        """The `state_layout` of a single-player task."""
-        layout = self.state_layout
-        return layout if isinstance(layout, Layout) else None
 
 
 class NetworkOutput(NamedTuple):

@@ -79,7 +79,7 @@ def _mlp(config: MLPConfig, spec: NetworkSpec, choice: Choice) -> Iterator[str]:
                 "height, width], but this environment's observations are "
                 f"{list(spec.observation_shape)}: set network.encoder=flat"
             )
-    elif has_image_parts(config, spec) and choice.transition != "changes":
+    elif has_image_parts(config, spec) and not config.reads_layout:
         yield (
             "network.encoder is 'flat'; network.memory and structured observations read each "
             "image with convolutions: set network.encoder=auto, or flatten the observations with "
@@ -105,13 +105,9 @@ def _resnet(config: ResNetConfig, spec: NetworkSpec) -> Iterator[str]:
             f"network.stem is 'lean'; it needs downsample {LEAN_STRIDE}, 8 or 16, not "
             f"{config.downsample}"
         )
-    if (
-        config.spatial_policy
-        and config.transition != "changes"
-        and not acts_on_squares(config, spec)
-    ):
+    if config.spatial_policy and not config.reads_layout and not acts_on_squares(config, spec):
         yield f"network.spatial_policy is True; it needs {SQUARE_ACTIONS}: set it to false"
-    if len(spec.observation_shape) != 3 and not is_packed(spec) and config.transition != "changes":
+    if len(spec.observation_shape) != 3 and not is_packed(spec) and not config.reads_layout:
         yield (
             "network.kind is 'resnet'; it needs observations [channels, height, width], but this "
             f"environment's are {list(spec.observation_shape)}: use network=mlp, or for an "

@@ -38,7 +38,7 @@ def build(
         )
     if issubclass(target, StochasticNetwork):
         raise ValueError(f"{setting}: custom networks with chance codes are not supported")
-    if issubclass(target, ScalarNetwork) != config.has_entities:
+    if issubclass(target, ScalarNetwork) != config.is_scalar:
         raise ValueError(
             f"{setting}: a subclass of muzero.network.ScalarNetwork, and no other class, trains "
             "with algorithm=muzero and network.transition=changes, for one player"
@@ -94,8 +94,8 @@ def with_user_layout(spec: EnvSpec, config: NetworkConfig) -> EnvSpec:
 def _of_layout(
     config: CustomNetworkConfig, spec: NetworkSpec, supports: dict[str, Support]
 ) -> ScalarNetwork:
-    layout = spec.entities
-    if layout is None or not config.has_entities:
+    layout = spec.state_layout
+    if not isinstance(layout, Layout) or not config.is_scalar:
         raise ValueError(
             f"network.target={config.target} is a layout, which needs algorithm=muzero and "
             "network.transition=changes, for one player"

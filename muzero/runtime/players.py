@@ -16,7 +16,6 @@ from muzero.envs.resizing import with_current_size
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
-from muzero.layouts.registry import tracked_layout
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.best_episode import best_episode
@@ -179,7 +178,7 @@ def load_agent(
     is_best = selects_best(folder, checkpoint, step)
     saved = open_checkpoint(folder, step, best=is_best)
     agent = make_agent(builder, *acting_weights(saved, builder), batch_size, num_simulations)
-    if builder.spec.entities is not None:
+    if config.network.is_scalar:
         agent.best_episode = best_episode(open_checkpoint(folder) if is_best else saved)
     return agent
 
@@ -202,7 +201,7 @@ def make_agent(
 def add_translator(builder: Builder, agent: Agent) -> None:
     """Lets an agent that searches take its environment's own observations."""
     config = builder.config
-    if tracked_layout(config.env):
+    if config.env.tracker:
         from muzero.evaluation.tracking_translator import TrackingTranslator  # needs Gymnasium
 
         agent.translator = tracking = TrackingTranslator(config.env, builder.spec)

@@ -34,7 +34,7 @@ SINGLE_PLAYER = {
 
 def problems(config: Config) -> Iterator[Problem]:
     """Yields each setting that a single-player layout does not support."""
-    if not config.network.has_entities:
+    if not config.network.is_scalar:
         return
     for name, needed in {"network.transition": "changes", **SINGLE_PLAYER}.items():
         if (value := attrgetter(name)(config)) not in (None, needed):
@@ -49,6 +49,13 @@ def problems(config: Config) -> Iterator[Problem]:
             "search.dynamics",
             "is 'rules', which a custom layout does not support",
             "set it to learned",
+        )
+    if config.search.dynamics == "rules" and getattr(config.env, "stochastic", None):
+        yield Problem(
+            "env.stochastic",
+            "is true, but the search of a grid or table has no chance nodes: it samples one "
+            "outcome for each move",
+            "set it to false",
         )
     if config.network.num_latent_steps > 0:
         yield from latent_dynamics_problems(config)
@@ -94,7 +101,7 @@ def tracking_problems(config: Config) -> Iterator[Problem]:
 def unused(config: Config) -> Unused:
     """Yields the settings that have no effect, with the reason."""
     yield ("network.stem",), "network.transition is changes"
-    if config.network.has_entities:
+    if config.network.is_scalar:
         yield OF_UNROLLS, "a single-player layout learns from single steps of exact states"
     if config.network.num_latent_steps:
         yield COUPLINGS["motion"].triggers, "network.latent_steps is above 0"
@@ -107,4 +114,4 @@ def unused(config: Config) -> Unused:
 def also_reads(config: Config) -> tuple[str, ...]:
     """Returns the settings that it shares with action values."""
     shared = "learner.imagination_weight", "learner.target_network_interval"
-    return shared if config.network.has_entities else ()
+    return shared if config.network.is_scalar else ()

@@ -41,7 +41,7 @@ def choose_encoder(config: MLPConfig, spec: NetworkSpec) -> str:
     """Returns the encoder that `config` names, or the one that suits `spec` for `auto`."""
     if config.encoder != "auto":
         return config.encoder
-    if config.transition == "changes":  # it reads the numbers of any array as they are
+    if config.reads_layout:  # it reads the numbers of any array as they are
         return "flat"
     if has_image_parts(config, spec):
         return "conv"

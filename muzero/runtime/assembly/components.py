@@ -28,6 +28,7 @@ from muzero.inference.precision import choose_bfloat16
 from muzero.inference.rules import NetworkRulesModel, RulesModel, SearchModel
 from muzero.inference.slots import EveryAction, Slots
 from muzero.inference.stochastic import StochasticLocalModel
+from muzero.layouts.base import Layout
 from muzero.learner.context import NEXT_OBSERVATION
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.learner import Learner
@@ -231,7 +232,7 @@ class Builder:
             make_explorers=partial(make_explorers, config, env, searcher.model),
             make_recorder=partial(make_recorder, config, env, actions),
             checks=make_checks(config, num_games, conversion),
-            keeps_best_episode=config.network.has_entities,
+            keeps_best_episode=config.network.is_scalar,
             seed=seed,
         )
 
@@ -260,7 +261,7 @@ class Builder:
 
     def _conversion_check(self, *, stops: bool = False) -> ConversionCheck | None:
         """Returns the check of the description that the network reads observations through."""
-        if self.config.network.transition != "changes":
+        if not self.config.network.reads_layout:
             return None
         return ConversionCheck(
             self.spec, has_learned_model=self.config.search.dynamics == "learned", stops=stops
@@ -285,8 +286,8 @@ class Builder:
         """Returns the model and search for self-play, or pairs of them if it is pipelined."""
         if not self.config.search.pipelined:
             rows = num_games
-            if self.spec.entities and self.config.network.num_latent_steps:
-                rows = max(rows, self.spec.entities.batched_roots)
+            if self.config.network.num_latent_steps:
+                rows = max(rows, self._batched_roots)
             return (
                 self.model(rows, settings.num_simulations, settings.max_depth),
                 self.search(num_games, settings, trains=True),
@@ -358,13 +359,17 @@ class Builder:
             has_learned_states=has_learned_states,
         )
 
+    @property
+    def _batched_roots(self) -> int:
+        layout = self.spec.state_layout
+        return layout.batched_roots if layout else 0
+
     def _imagined_rows(self, num_episodes: int, num_nodes: int) -> int:
         """Returns the model's batch size. A `RootBatch` saves calls if it exceeds the episodes."""
-        assert self.spec.entities is not None
         if self.config.search.dynamics == "rules":
             return num_episodes
         most = self.config.reanalyze.batch_size
-        fitting = CPU_LATENT_BYTES // (4 * num_nodes * self.spec.entities.size)
+        fitting = CPU_LATENT_BYTES // (4 * num_nodes * Layout.of(self.spec).size)
         return min(max(fitting, num_episodes), most) if self.device.type == "cpu" else most
 
     def agent(self, batch_size: int, num_simulations: int | None = None) -> Agent:
@@ -391,7 +396,7 @@ class Builder:
             settings = self._search_settings(
                 num_simulations, stop_early=self.config.evaluation.stop_early
             )
-        rows = max(batch_size, self.spec.entities.batched_roots if self.spec.entities else 0)
+        rows = max(batch_size, self._batched_roots)
         rows = max(rows, PLANNING_ROWS) if plans else rows
         leaves = self.play_leaves if is_timed and settings is not None else 0
         rows = max(rows, leaves)
@@ -451,7 +456,7 @@ class Builder:
             return network
         num_nodes, samples = num_simulations + 1, self.config.search.num_chance_samples
         rules = make_rules(self.config.env, num_samples=samples)
-        if self.spec.entities is not None:
+        if self.config.network.is_scalar:
             return EntityRulesModel(cast("GymRules", rules), network, num_nodes=num_nodes)
         if self.num_rules_outcomes == 0:
             return NetworkRulesModel(rules, network, num_nodes=num_nodes)

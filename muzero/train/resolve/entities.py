@@ -25,7 +25,7 @@ from muzero.train.resolve.data_flow import fit_data_flow
 from muzero.train.resolve.observations import atari_episodes, capacity_limit
 from muzero.train.resolve.puzzles import fit_graph_search
 from muzero.train.resolve.roles import fit_roles
-from muzero.train.resolve.sizes import fit_fresh_data, fit_simulations, fit_sizes
+from muzero.train.resolve.sizes import fit_fresh_data, fit_imagined_simulations, fit_sizes
 
 USES_PER_TARGET = 2.0
 """Times that the learner samples each position that reanalyze has given targets."""
@@ -87,7 +87,7 @@ def fit(command: Command) -> Command:
         per_sample = command.config.reanalyze.imagined_per_sample / USES_PER_TARGET
         settings["reanalyze.max_share"] = reanalyze_share(command.config, per_sample)
     command = command.choose(settings, "training tries actions once each, in many positions")
-    command = fit_data_flow(fit_simulations(_keep_stated_search(command)), spec)
+    command = fit_data_flow(fit_imagined_simulations(_keep_stated_search(command)), spec)
     if layout.has_binary_states:
         command = fit_graph_search(command, task)
 
@@ -200,11 +200,10 @@ def run_layout(config: Config, task: TaskDescription) -> Layout:
         assert isinstance(network, ScalarNetwork)
         return CustomLayout(network.state_size)
     if (source := _source(config)) is not None:
-        theirs = with_user_layout(
-            replace(spec, state_layout=saved_layout(source.env)), config.network
-        )
+        saved = replace(spec, state_layout=saved_layout(source.env))
+        theirs = with_user_layout(saved, config.network).state_layout
         try:
-            if theirs.entities and (kept := theirs.entities.inherited(source, config)):
+            if isinstance(theirs, Layout) and (kept := theirs.inherited(source, config)):
                 return kept
         except ValueError as error:
             raise Unsuitable(str(error)) from error
@@ -216,8 +215,8 @@ def run_layout(config: Config, task: TaskDescription) -> Layout:
 def _source(config: Config) -> Config | None:
     """Returns the config of `init_from`, if it has a single-player layout."""
     source = source_config(config)
-    has_entities = source and source.network.has_entities and DERIVED in saved_interface(source.env)
-    return source if has_entities else None
+    has_layout = source and source.network.is_scalar and DERIVED in saved_interface(source.env)
+    return source if has_layout else None
 
 
 def _settings(command: Command, layout: Layout) -> Settings:

@@ -42,7 +42,7 @@ def why_no_puzzle(config: Config, task: TaskDescription) -> str | None:
             "most moves earn a reward, so plans would seek the illegal moves that the model "
             "mistakes for legal ones; the tree search suits such a task"
         )
-    if config.search.dynamics != "learned" or not config.network.has_entities:
+    if config.search.dynamics != "learned" or not config.network.may_compare_states:
         return "it needs the learned model of a grid; set search.dynamics=learned and network=grid"
     if config.search.revisit_cost == 0.0:  # the coupling "loops"
         return "search.revisit_cost=0 states that loops may pay; remove that setting to get it"

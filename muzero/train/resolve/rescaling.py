@@ -101,7 +101,7 @@ def tolerance_of(config: Config) -> Tolerance | None:
     """Returns the inputs that the network can learn from; None if it has no need for units."""
     network, spec = config.network, network_spec(config, make_spec(config.env))
     is_symbolic = spec.state_layout is not None and spec.state_layout.is_symbolic
-    if is_symbolic and network.transition == "changes":
+    if is_symbolic and network.reads_layout:
         return None
     standardizes = (
         isinstance(network, MLPConfig)

@@ -152,7 +152,7 @@ def scale_and_supports(config: Config, env: GymConfig, task: TaskDescription) ->
     size = 2 * round(top * (TRANSFORMED_ATOMS_PER_UNIT if is_transformed else ATOMS_PER_UNIT)) + 1
 
     # One atom for each result learns faster than many that stay almost empty.
-    has_model = network.transition == "changes" and not network.support_transform
+    has_model = network.reads_layout and not network.support_transform
     if task.pays_outcomes and has_model and not is_known:
         top = OUTCOME_REACH
         size = 2 * round(top) + 1

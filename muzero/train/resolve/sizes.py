@@ -161,25 +161,28 @@ def fit_fresh_data(command: Command) -> Command:
 def fit_simulations(command: Command) -> Command:
     """Spends the compute that the learner could not keep up with on deeper searches."""
     config = command.config
-    if "debug" in command.given:
+    if 1 in (config.search.max_depth, config.selfplay.max_depth):
         return command
-    surplus = Power.of(config).surplus
-    if config.network.has_entities:
-        # On a GPU, each simulation below the root would cost a round trip.
-        can_deepen = config.reanalyze.imagines and not searching_gpus(config)
-        name = "reanalyze.num_simulations"
-        factor = surplus if can_deepen else 1.0
-        most = MAX_IMAGINED_SIMULATIONS
-    else:
-        can_deepen = 1 not in (config.search.max_depth, config.selfplay.max_depth)
-        name = "search.num_simulations"
-        factor = surplus * min(REUSE_FACTOR ** size_level(config), MAX_REUSE) if can_deepen else 1.0
-        most = MAX_SIMULATIONS
-    if factor == 1.0 or name in command.stated:
+    factor = Power.of(config).surplus * min(REUSE_FACTOR ** size_level(config), MAX_REUSE)
+    return _deepen(command, "search.num_simulations", factor, MAX_SIMULATIONS)
+
+
+def fit_imagined_simulations(command: Command) -> Command:
+    """Like `fit_simulations`, for the episodes that reanalyze imagines."""
+    config = command.config
+    # On a GPU, each simulation below the root would cost a round trip.
+    if not config.reanalyze.imagines or searching_gpus(config):
+        return command
+    factor = Power.of(config).surplus
+    return _deepen(command, "reanalyze.num_simulations", factor, MAX_IMAGINED_SIMULATIONS)
+
+
+def _deepen(command: Command, name: str, factor: float, most: int) -> Command:
+    if factor == 1.0 or name in command.stated or "debug" in command.given:
         return command
     if coupled := command.coupled("depth"):
         return coupled
 
-    count = min(round(value_of(config, name) * factor), most)
+    count = min(round(value_of(command.config, name) * factor), most)
     reason = f"the searches have time for {factor:.1f} times the work"
     return command.choose({name: count}, reason)
