@@ -280,8 +280,8 @@ class GameLayout(BaseLayout):
     """The layout of a two-player game. It needs `name`, `model`, `detect`, `fit` and `build`."""
 
     num_players = 2
-    reads_history: ClassVar[bool] = False
-    """Whether the network can use stacked frames."""
+    shows_last_move: ClassVar[bool] = False
+    """Whether a second frame costs little, because the network reads it as the last move."""
 
     @classmethod
     def fit_env(cls, command: Command) -> Command:

@@ -15,6 +15,7 @@ _LAYOUT_FIELDS: dict[str, dict[str, Any]] = {
         "conditions": None,
         "pools_numbers": False,
         "destinations": None,
+        "weighs_risks": False,
     },
     "counts": {
         "has_chance": False,
@@ -24,6 +25,10 @@ _LAYOUT_FIELDS: dict[str, dict[str, Any]] = {
         "is_real": None,
         "gates_inputs": False,
         "shares_sides": False,
+        "shows_player": True,
+        "action_factors": [],
+        "is_bounded": False,
+        "weighs_risks": False,
     },
     "sprites": {"avatar_colour": -1, "patch_channels": 0},
     "table": {"units": None},

@@ -170,8 +170,9 @@ def test_a_dict_without_a_board_is_counts_in_the_units_of_its_spaces(dtype):
 
 
 @pytest.mark.medium
-def test_varied_moves_are_counts_if_each_action_has_its_own():
-    assert Builder.of(resolved("Piles")).spec.state_layout.name == "counts"
+@pytest.mark.parametrize("name", ["Piles", "Scatter"])
+def test_varied_moves_are_counts(name):
+    assert Builder.of(resolved(name)).spec.state_layout.name == "counts"
 
 
 def test_an_action_reads_only_the_counts_that_its_gate_passes():
@@ -194,20 +195,13 @@ def test_a_wide_game_without_a_board_stores_whole_policies_and_searches_broadly(
 
 
 def test_a_game_with_a_latent_model_is_also_rated():
-    evaluation = resolved("Scatter").evaluation
+    evaluation = resolved("Scatter", "network.latent_size=8").evaluation
     assert (evaluation.opponents, evaluation.elo) == (["random"], True)
 
 
 def test_only_a_game_that_is_won_or_lost_gets_few_atoms():
     assert resolved("Market").network.value_support_size == 5
     assert resolved("Tolls").network.value_support_size > 50
-
-
-def test_moves_that_are_too_varied_get_a_latent_model():
-    config = resolved("Scatter")
-    assert config.network.transition != "changes"
-    assert "in a way that no other did" in config.env.interface
-    assert resolved("Scatter", "network.transition=changes").network.transition == "changes"
 
 
 @pytest.mark.medium

@@ -52,8 +52,8 @@ def test_named_algorithm_does_not_turn_a_card_game_into_a_board_game():
 
 
 @pytest.mark.medium
-def test_named_algorithm_gets_the_layout_that_is_not_preferred():
-    config = resolved("counts", "algorithm=muzero search.dynamics=rules")
+def test_counts_are_chosen_with_the_rules_too():
+    config = resolved("counts", "search.dynamics=rules")
     assert algorithm_of(config).name == "muzero"
 
 

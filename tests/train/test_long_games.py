@@ -108,7 +108,7 @@ def test_another_optimizer_keeps_the_rate_and_decay_that_suit_it():
 
 @pytest.mark.medium
 def test_long_one_hot_groups_are_read_as_counts():
-    frames = np.eye(20, dtype=np.float32)[[[1, 19, 0], [3, 2, 0]]].reshape(2, -1)[:, :41]
+    frames = np.eye(20, dtype=np.float32)[[[1, 19, 0], [3, 2, 0]]].reshape(2, -1)[:, :40]
     counts = find_counts(frames)
     assert (counts.lowest.tolist(), counts.highest.tolist()) == ([1, 2], [3, 19])
     frames[1, 0] = 1.0

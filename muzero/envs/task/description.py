@@ -79,8 +79,6 @@ class TaskDescription(Properties):
     """Verified symmetries, if the environment has none of its own."""
     changes_regions: bool = False
     """Whether connected squares with equal content change together, as a captured group does."""
-    unique_changes: float = 0.0
-    """Without a board: the fraction of random moves that changed entries as no other move did."""
     fallbacks: tuple[str, ...] = ()
     """What the layout does without, each with its cause and its remedy."""
 

@@ -126,7 +126,10 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
     if num_frames > 1:
         board = replace(board, counts_passes=True, pays_only_at_end=_pays_only_at_end(config))
     board = replace(
-        board, soft_ends=not board.pays_only_at_end, pools_numbers=isinstance(config, GymConfig)
+        board,
+        soft_ends=not board.pays_only_at_end,
+        pools_numbers=isinstance(config, GymConfig),
+        weighs_risks=True,
     )
 
     num_symmetries = len(symmetries or known_symmetries or [None])

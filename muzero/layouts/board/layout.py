@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from muzero.network.support import Support
 
 _SIZES = ("observation_shape", "num_actions")
+_OF_WEIGHTS = ("counts_passes", "pools_numbers", "weighs_risks")
 
 
 @register_layout
@@ -45,7 +46,7 @@ class Board(GameLayout):
 
     name = "board"
     model = Model("BoardNetwork", "resnet", "conv", reads_parts=True)
-    reads_history = True
+    shows_last_move = True
     declarable = "action_layout"
 
     height: int
@@ -87,6 +88,8 @@ class Board(GameLayout):
     """Whether the network treats a score or a reserve as one number, although it fills a plane."""
     destinations: IndexArray | None = None
     """`[2, A]` the second square of each action, like `squares`. None if moves have none."""
+    weighs_risks: bool = False
+    """Whether the value of an afterstate also depends on the move that led to it."""
 
     @property
     def is_number(self) -> npt.NDArray[np.bool_]:
@@ -165,16 +168,14 @@ class Board(GameLayout):
         """Keeps the planes, the view and the counters that the source was trained with."""
         theirs = saved_layout(source.env)
         if not isinstance(theirs, Board):
-            return replace(self, counts_passes=False, pools_numbers=False)
+            return replace(self, **dict.fromkeys(_OF_WEIGHTS, False))
         of_frames = "name", "encoding", "kwargs"
         is_same = all(
             getattr(source.env, x, None) == getattr(config.env, x, None) for x in of_frames
         )
         shapes = [(each.entries.shape, each.squares.shape) for each in (self, theirs)]
         if not is_same or not (shapes[0] == shapes[1] or _has_same_sizes(source, config)):
-            return replace(
-                self, counts_passes=theirs.counts_passes, pools_numbers=theirs.pools_numbers
-            )
+            return replace(self, **{name: getattr(theirs, name) for name in _OF_WEIGHTS})
         return replace(
             theirs,
             has_chance=self.has_chance,

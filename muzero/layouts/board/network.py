@@ -17,7 +17,7 @@ from muzero.config.networks import ResNetConfig
 from muzero.layouts.board.actions import ActionSlots
 from muzero.layouts.board.move_head import MoveHead
 from muzero.layouts.board.pooled_transition import PooledTransition
-from muzero.layouts.board.transition import ChangeTransition
+from muzero.layouts.board.transition import HIDDEN_SIZE, ChangeTransition
 from muzero.layouts.board.view import BoardView
 from muzero.network.base import NetworkSpec
 from muzero.network.changes.categorical import RULE_GAIN, CategoricalNetwork, Reading
@@ -158,7 +158,6 @@ class BoardNetwork(CategoricalNetwork):
         )
         self.allows_bfloat16 = bool(board.is_binary.all())
         self._board = board.height, board.width
-        self._scalars = value_support.size, reward_support.size, 1
         num_dense = board.num_unplaced_actions if move_head else spec.num_actions
         self._parts = num_dense, num_dense, sum(self._scalars)
         planes = replace(
@@ -187,6 +186,8 @@ class BoardNetwork(CategoricalNetwork):
         self.sums = PlaneSums(board, value_support.size) if plane_sums else None
         self.policy_moves = MoveHead(board, channels) if move_head else None
         self.legal_moves = MoveHead(board, channels) if move_head else None
+        if board.has_chance and board.weighs_risks:
+            self.add_risks(HIDDEN_SIZE)
 
     @property
     def feature_shape(self) -> tuple[int, ...]:

@@ -89,9 +89,9 @@ class PooledTransition(WindowTransition):
         change = self.change(own) + self.copy(own) * (moved[..., : planes.shape[2]] - planes)
         result = self.changed(planes, change, self.options[player, action])
         if not self._has_counters:
-            return Change(result, turn[:, 0])
+            return Change(result, turn[:, 0], hidden=hidden)
         result = torch.where(self.counter_steps > 0.0, planes, result)
-        return Change(result, turn[:, 0], counters.unflatten(1, (-1, NUM_COUNTER_CHANGES)))
+        return Change(result, turn[:, 0], counters.unflatten(1, (-1, NUM_COUNTER_CHANGES)), hidden)
 
     def outcome(self, prediction: Change, chance: Tensor | None = None) -> Outcome:
         """Returns the most likely positions and turns."""

@@ -166,7 +166,8 @@ class ChangeTransition(WindowTransition):
         shared, turn = self.broadcast(hidden).split((SQUARE_SIZE, 1), 1)
         own = self.receive(torch.cat((position.to(messages.dtype), messages), 2)) + shared[:, None]
         change = self.change(own.relu_())
-        return Change(self.changed(position, change, self.options[player, action]), turn[:, 0])
+        result = self.changed(position, change, self.options[player, action])
+        return Change(result, turn[:, 0], hidden=hidden)
 
     def losses(self, prediction: Change, real: Outcome) -> dict[str, Tensor]:
         """Returns the loss of the next position, summed over the board."""

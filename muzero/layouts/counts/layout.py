@@ -1,4 +1,6 @@
-"""The layout of a game whose position is a list of counts, such as the seeds in each pit.
+"""The layout that reads any two-player game, as a list of counts such as the seeds in each pit.
+
+Detection only chooses units and shared weights, so that a wrong guess costs nothing but speed.
 
 Shapes: `T` positions, `F` counts, `E` entries of a frame without the player to move.
 """
@@ -6,7 +8,7 @@ Shapes: `T` positions, `F` counts, `E` entries of a frame without the player to 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from math import prod
 from typing import TYPE_CHECKING, Any
@@ -21,7 +23,7 @@ from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.conversion import TOLERANCE, Fault, Values
 from muzero.envs.task.games import value_scales
 from muzero.layouts.arrays import CLEARLY_LESS, Array, aligned, arrays_of, paired
-from muzero.layouts.base import GameLayout, Match, Model, Unsuitable
+from muzero.layouts.base import GameLayout, Match, Model
 from muzero.layouts.registry import register_layout
 
 if TYPE_CHECKING:
@@ -34,19 +36,21 @@ if TYPE_CHECKING:
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
 
-MAX_ENTRIES = 1_024
-"""A move is predicted by dense layers, which have to learn the rules for each entry separately."""
 MAX_COUNT = 1_000
 REAL_STEPS = 32
 """A real or a very large number among counts is predicted in this many steps of its range."""
 MAX_CATEGORIES = 16
 """A longer one-hot group is read as a number, such as a score."""
+FACTOR_STEPS = 2.0**24
+"""Scale of the fixed-point numbers in which a network holds `Counts.factors`."""
+LARGEST_COUNT = 2.0**24
+"""Larger counts are clamped, so that no observation can make a loss overflow."""
+MAX_PAIRED = 1_024
+"""With more varying counts, the search for those that trade places would take too long."""
+MAX_GATES = 2**17
+"""Actions times counts. With more, updating the gates would take longer than all other layers."""
 HIDDEN_SIZES = (128, 128)
-MOST_UNIQUE_CHANGES = 0.15
-"""It estimates how many new moves the data do not cover (Good-Turing)."""
-OWN_RATE = 0.75
-OTHERS_RATE = 0.5
-"""An action has its own count if that many of its moves change it, and at most this many of all."""
+_OF_WEIGHTS = ("gates_inputs", "shares_sides", "action_factors", "is_bounded", "weighs_risks")
 
 _NO_BOARD = (
     "no board, so an array with two axes is read as counts, which learn each square separately; "
@@ -83,6 +87,14 @@ class Counts(GameLayout):
     """Whether each action selects the counts that the transition reads, and has its own biases."""
     shares_sides: bool = False
     """Whether both players use the same weights, because each sees the counts from their side."""
+    shows_player: bool = True
+    """Whether a frame ends with the player to move."""
+    action_factors: list[int] = field(default_factory=list)
+    """The sizes of the choices in an action, if the network has weights for each of those."""
+    is_bounded: bool = False
+    """Whether features are centered, and compressed beyond the range of random games."""
+    weighs_risks: bool = False
+    """Whether the value of an afterstate also depends on the move that led to it."""
 
     @property
     def is_one_hot(self) -> bool:
@@ -100,49 +112,35 @@ class Counts(GameLayout):
         return f"a position is {len(self.lowest)} counts, without a board"
 
     @classmethod
-    def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
-        """Returns a reason for OpenSpiel's planes. A Gymnasium game's arrays may hold anything."""
-        is_readable = len(spec.frame_shape) == 1 or config.env.kind == "gym"
-        return None if is_readable else "its observation is not one vector"
-
-    @classmethod
-    def detect(cls, sample: Sample) -> Match | str:
+    def detect(cls, sample: Sample) -> Match:
         """Finds the unit and the range of each count."""
         games = sample.games
+        spec = sample.spec
         # In an array, the player to move fills a whole plane.
-        frames = games.frames[:, : games.frames.shape[1] + 1 - prod(sample.spec.frame_shape[1:])]
+        plane_size = prod(spec.frame_shape[1:])
+        shows_player = bool((games.frames[:, -plane_size:] == games.players[:, None]).all())
+        entries = games.frames[:, :-plane_size] if shows_player else games.frames
         arrays = arrays_of(sample.config.env) if isinstance(sample.config.env, GymConfig) else []
-        if (frames[:, -1] == games.players).all() and (counts := find_counts(frames, arrays)):
-            counts = _with_handover(replace(counts, soft_ends=True, gates_inputs=True), games)
-            properties: dict[str, Any] = {"unique_changes": _unique_changes(counts, games)}
-            if aligned(arrays, 0) is not None and not sample.is_named:
-                properties["fallbacks"] = (_NO_BOARD,)
-            return Match(counts, properties)
-        return f"its observation is not at most {MAX_ENTRIES:,} counts"
 
-    def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
-        """Prefers a plain MLP with the rules, and a latent model if moves are too varied."""
-        if (count := config.env.num_stacked_frames) > 1:
-            return f"the network of counts reads one frame, and env.num_stacked_frames={count}"
-        is_varied = task.unique_changes > MOST_UNIQUE_CHANGES and not task.has_chance
-        is_asked_for = config.init_from or config.network.transition == "changes"
-        if config.search.dynamics == "learned" and is_varied and not is_asked_for:
-            return (
-                f"{task.unique_changes:.0%} of random moves changed the observation in a way that "
-                "no other did, and without a board each would be learned separately; give any "
-                "board as an array with two axes, or set search.dynamics=rules"
-            )
-        if config.search.dynamics == "learned" or config.init_from or self.is_one_hot:
-            return None
-        return "a plain MLP is faster with the rules; algorithm=muzero selects it anyway"
+        counts = _with_handover(find_counts(entries, arrays), games)
+        num_choices = sum(spec.action_factors) or spec.num_actions
+        counts = replace(
+            counts,
+            soft_ends=True,
+            gates_inputs=num_choices * len(counts.lowest) <= MAX_GATES,
+            shares_sides=counts.partners is not None or not shows_player,
+            shows_player=shows_player,
+            action_factors=list(spec.action_factors),
+            is_bounded=True,
+            weighs_risks=True,
+        )
+        if aligned(arrays, 0) is None or sample.is_named:
+            return Match(counts)
+        return Match(counts, {"fallbacks": (_NO_BOARD,)})
 
     @classmethod
     def fit(cls, command: Command, task: TaskDescription) -> Command:
-        """Adds the MLP. Raises `Unsuitable` if the game has passes."""
-        if task.num_frames > 1 and command.may_stack_frames:
-            raise Unsuitable(
-                "counts do not show the passes that end a game; add their number to the observation"
-            )
+        """Adds the MLP."""
         if command.given.get("network", "mlp") != "mlp":
             return command
         settings: dict[str, Any] = {"network.transition": "changes"}
@@ -170,7 +168,7 @@ class Counts(GameLayout):
             return None
         if source.env.name == config.env.name and theirs.factors.shape == self.factors.shape:
             return replace(theirs, has_chance=self.has_chance, soft_ends=self.soft_ends)
-        return replace(self, gates_inputs=theirs.gates_inputs, shares_sides=theirs.shares_sides)
+        return replace(self, **{name: getattr(theirs, name) for name in _OF_WEIGHTS})
 
     @classmethod
     def has_network(cls, network: NetworkConfig) -> bool:
@@ -182,15 +180,8 @@ class Counts(GameLayout):
         """Yields a message if a requirement of predicted changes is not met."""
         from muzero.network.changes.base import unmet
 
-        game = (
-            "a two-player game whose observation is a vector of counts, or network=board for one "
-            "with a board (see docs/games.md)"
-        )
-        own = {
-            game: isinstance(spec.state_layout, cls),
-            "env.num_stacked_frames=1": spec.num_stacked_frames == 1,
-        }
-        return unmet(config, spec, own)
+        game = "a two-player game with discrete actions (see docs/games.md)"
+        return unmet(config, spec, {game: isinstance(spec.state_layout, cls)})
 
     def build(self, config: Any, spec: NetworkSpec, **supports: Support) -> MuZeroNetwork:
         """Builds the network from its settings."""
@@ -205,18 +196,16 @@ class Counts(GameLayout):
         return None
 
 
-def find_counts(frames: npt.NDArray[np.float32], arrays: Sequence[Array] = ()) -> Counts | None:
-    """Describes frames `[T, E + 1]`, if each entry has one unit, or if they are one-hot numbers.
+def find_counts(frames: npt.NDArray[np.float32], arrays: Sequence[Array] = ()) -> Counts:
+    """Describes the entries `[T, E]` of frames as multiples of a unit, or as one-hot numbers.
 
     Args:
         arrays: The parts of a Gymnasium observation. Their spaces also give the units of entries
-            that random games hardly change. Up to half of their entries may be real numbers.
+            that random games hardly change.
     """
-    entries = frames[:, :-1].astype(np.float64)
+    entries = frames.astype(np.float64)
     if one_hot := _one_hot_counts(entries):
         return one_hot
-    if entries.shape[1] > MAX_ENTRIES:
-        return None
     factors = np.array([_factor(values) for values in entries.T])
     for array in arrays:
         if array.unit and np.abs(entries[:, array.entries]).max() <= MAX_COUNT * array.unit:
@@ -224,10 +213,9 @@ def find_counts(frames: npt.NDArray[np.float32], arrays: Sequence[Array] = ()) -
     counts = np.rint(entries * factors)
     is_fraction = np.abs(counts - entries * factors).max(0) > TOLERANCE
     is_real = is_fraction | (np.abs(counts).max(0) > MAX_COUNT)
-    if is_real.mean() > (0.5 if arrays else 0.0):
-        return None
     factors[is_real] = REAL_STEPS / np.abs(entries[:, is_real]).max(0)
-    integers = np.rint(entries * factors).astype(np.int64)
+    factors = factors.clip(1.0 / FACTOR_STEPS, FACTOR_STEPS)
+    integers = np.rint(entries * factors).clip(-LARGEST_COUNT, LARGEST_COUNT).astype(np.int64)
     return Counts(
         factors=factors,
         lowest=integers.min(0),
@@ -243,39 +231,12 @@ def _read(counts: Counts, games: Games) -> npt.NDArray[np.float64]:
     return read.round()
 
 
-def _unique_changes(counts: Counts, games: Games) -> float:
-    """Returns the fraction of moves whose action and changed counts occur only once.
-
-    Actions with a count of their own, such as the pile that they take from, are left out. The
-    model soon predicts that part of their effect, which is enough to compare them.
-    """
-    values = _read(counts, games)
-    moves = games.continued
-    after = values[moves + 1]
-    if counts.partners is not None and counts.signs is not None:
-        passes = games.players[moves] != games.players[moves + 1]
-        after = np.where(passes[:, None], after[:, counts.partners] * counts.signs, after)
-    actions = games.actions[moves]
-    changed = after != values[moves]
-    changes = np.column_stack([actions, changed])[~_has_own_count(actions, changed)]
-    occurrences = np.unique(changes, axis=0, return_counts=True)[1]
-    return float((occurrences == 1).sum() / max(len(moves), 1))
-
-
-def _has_own_count(actions: IndexArray, changed: BoolArray) -> BoolArray:
-    """Returns `[T]` whether each move's action nearly always changes one of the counts `[T, F]`."""
-    is_specific = changed.sum(0) <= OTHERS_RATE * len(actions)
-    has_count = np.zeros(len(actions), np.bool_)
-    for action in np.unique(actions):
-        is_played = actions == action
-        has_count[is_played] = (changed[is_played].mean(0)[is_specific] >= OWN_RATE).any()
-    return has_count
-
-
 def _with_handover(counts: Counts, games: Games) -> Counts:
     """Finds how the game shows a position to the other player, which is hard to learn."""
-    size = len(counts.lowest)
-    values = _read(counts, games)
+    varying = np.flatnonzero(counts.highest > counts.lowest)
+    if not 0 < len(varying) <= MAX_PAIRED:
+        return counts
+    values = _read(counts, games)[:, varying]
     moves = games.continued
     moves = moves[games.players[moves] != games.players[moves + 1]]
     before = values[moves]
@@ -285,19 +246,24 @@ def _with_handover(counts: Counts, games: Games) -> Counts:
     is_negated = squares + products < CLEARLY_LESS * (squares - products)
     signs = np.where(is_negated & is_negated.T, -1, 1)
 
-    identity = np.arange(size)
+    identity = np.arange(len(varying))
     distances = np.maximum(squares - signs * products, 0.0)
-    partners = paired(distances, np.ones((size, size), np.bool_))
-    signs = signs[identity, partners]
-    if (partners == identity).all() and (signs == 1).all():
+    pairs = paired(distances, np.ones_like(is_negated))
+    signs = signs[identity, pairs]
+    if (pairs == identity).all() and (signs == 1).all():
         return counts
-    return replace(counts, partners=partners, signs=signs, shares_sides=True)
+
+    partners = np.arange(len(counts.lowest))
+    partners[varying] = varying[pairs]
+    all_signs = np.ones_like(partners)
+    all_signs[varying] = signs
+    return replace(counts, partners=partners, signs=all_signs)
 
 
 def _one_hot_counts(entries: npt.NDArray[np.float64]) -> Counts | None:
     """Describes entries `[T, E]` that are equally long groups, each a one-hot number."""
     num_counts, total = int(entries[0].sum()), entries.shape[1]
-    if not 0 < num_counts <= MAX_ENTRIES or total % num_counts:
+    if num_counts <= 0 or total % num_counts:
         return None
     groups, size = entries.reshape(len(entries), num_counts, -1), total // num_counts
     is_one_hot = np.isin(groups, (0.0, 1.0)).all() and (groups.sum(2) == 1.0).all()

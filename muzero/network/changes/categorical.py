@@ -9,7 +9,7 @@ from functools import partial
 from typing import NamedTuple
 
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.base import (
@@ -18,6 +18,7 @@ from muzero.network.base import (
     Unrolled,
 )
 from muzero.network.changes.base import ChangesNetwork, Node, Step
+from muzero.network.layers import zero_init
 from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
 from muzero.network.transition import Outcome, Transition
@@ -54,6 +55,8 @@ class Change(NamedTuple):
     """`[B]` logits that the same player moves again."""
     counters: Tensor | None = None
     """`[B, P, ...]` logits of how each counter changes, if the transition predicts that."""
+    hidden: Tensor | None = None
+    """`[B, H]` the transition's features of the position and the move, for `add_risks`."""
 
 
 class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
@@ -64,7 +67,8 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
     uncertain reward. Later values and rewards count only as far as the game goes on.
 
     In a game with chance, a predicted position is marked as an afterstate. Its value is trained on
-    what really followed, and so averages over the outcomes.
+    what really followed, and so averages over the outcomes. Two moves can have the same most likely
+    result and different risks, so `add_risks` makes that value depend on the move too.
 
     Args:
         shape: `(N, P)`.
@@ -95,6 +99,21 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         self._shape = shape
         self._soft_ends = soft_ends
         self._pays_only_at_end = pays_only_at_end
+        self._scalars = value_support.size, reward_support.size, 1
+        self.risks: nn.Linear | None = None
+
+    def add_risks(self, hidden_size: int) -> None:
+        """Adds a layer from `Change.hidden` to the value, the reward and the end of afterstates."""
+        self.risks = zero_init(nn.Linear(hidden_size, sum(self._scalars)))
+
+    def _risks(self, change: Change) -> tuple[Tensor, Tensor, Tensor]:
+        """Returns what a move adds to the logits of its value, its reward and the end."""
+        assert self.risks is not None
+        value, reward, end = self.risks(change.hidden).split(self._scalars, 1)
+        if self.spec.has_turn_head:
+            # The layer keeps the mover's view, whichever turn is predicted.
+            value = torch.where(change.turn[:, None] > 0.0, value, value.flip(1))
+        return value, reward, end[:, 0]
 
     @abstractmethod
     def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
@@ -150,6 +169,8 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
     def output(self, latent: Tensor, action: Tensor, step: Step[Tensor, Reading]) -> NetworkOutput:
         """Weighs the value and the reward by the probability that the move is played at all."""
         reading = step.reading
+        if self.risks is not None:
+            reading = _with_risks(reading, *self._risks(step.change))
         playing = (1.0 - _phase(latent)).clamp(min=0.0)
         ends = reading.end.sigmoid() if self._soft_ends else (reading.end > 0.0).to(playing.dtype)
         phase = torch.where(playing > 0.0, _phase(latent) + playing * ends, PAST_THE_END)
@@ -206,6 +227,12 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         reading = Reading(*(by_step(each) for each in read if each is not None))
         turns = torch.stack([change.turn for change in changes])
         left_out = len(observation) - action.shape[1]
+        if self.risks is not None:
+            value, reward, end = map(torch.stack, zip(*map(self._risks, changes), strict=True))
+            margins = 0, left_out, 1, 0  # the roots follow no move
+            value = F.pad(value, (0, 0, *margins))
+            reward = F.pad(reward, (0, 0, *margins))
+            reading = _with_risks(reading, value, reward, F.pad(end, margins))
         if stays is not None and self.has_chance and self.spec.has_turn_head:
             # The true turn would reveal the outcome, so the value changes its sign instead.
             differs = ((stays >= 0.0) & ((stays > 0.0) != (turns > 0.0))).cumsum(0) % 2
@@ -220,6 +247,12 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
             F.pad(turns, (0, left_out)) if self.spec.has_turn_head else None,
         )
         return unrolled, reading, changes[0]
+
+
+def _with_risks(reading: Reading, value: Tensor, reward: Tensor, end: Tensor) -> Reading:
+    return reading._replace(
+        value=reading.value + value, reward=reading.reward + reward, end=reading.end + end
+    )
 
 
 def _by_step(x: Tensor, num_steps: int, batch_size: int) -> Tensor:

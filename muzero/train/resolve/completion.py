@@ -27,7 +27,7 @@ from muzero.envs.registry import describe_env, make_spec
 from muzero.envs.task.description import TaskDescription
 from muzero.envs.task.probe import Probe
 from muzero.host.log_file import DETAIL
-from muzero.layouts.base import Layout, TrackedLayout
+from muzero.layouts.base import GameLayout, Layout, TrackedLayout
 from muzero.layouts.registry import all_layouts, network_layout
 from muzero.network.custom import layout_class
 from muzero.train.resolve import encoder, recorded, scales
@@ -137,6 +137,9 @@ class Completion:
         if named and named.name in all_layouts(Layout) and not issubclass(named, TrackedLayout):
             kind = named.name
         task = probe.describe(self.config, kind)
+        game = network_layout(network, GameLayout)
+        if game and task.num_players == 2 and game.name != task.layout:
+            task = probe.describe(self.config, game.name)
         if layout is None and kind is not None:
             self._save(DERIVED, layout_entry(self.config, task))
         return task

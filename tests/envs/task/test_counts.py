@@ -1,12 +1,12 @@
 import numpy as np
 import pytest
 
-from muzero.layouts.counts.layout import MAX_ENTRIES, Counts, find_counts
+from muzero.layouts.counts.layout import REAL_STEPS, Counts, find_counts
 from muzero.layouts.plain import from_plain, to_plain
 
 
 def frames(*entries):
-    return np.array([*entries, np.zeros(len(entries[0]))], np.float32).T
+    return np.array(entries, np.float32).T
 
 
 def test_each_entry_gets_its_own_unit_and_the_description_is_saved():
@@ -17,13 +17,13 @@ def test_each_entry_gets_its_own_unit_and_the_description_is_saved():
 
 
 @pytest.mark.parametrize(
-    "entries",
-    [
-        [np.random.default_rng(0).random(500)],
-        [[0.3, 0.71, 1.0]],
-        [[0, 1, 50_000]],
-        [[0, 1]] * (MAX_ENTRIES + 1),
-    ],
+    "values", [np.random.default_rng(0).random(500), [0.3, 0.71, 1.0], [0, 1, 50_000]]
 )
-def test_real_numbers_huge_counts_and_long_vectors_are_not_counts(entries):
-    assert find_counts(frames(*entries)) is None
+def test_real_numbers_and_huge_counts_are_read_in_steps_of_their_range(values):
+    counts = find_counts(frames(values))
+    assert counts.is_real.tolist() == [True]
+    assert counts.highest.tolist() == [REAL_STEPS]
+
+
+def test_a_long_vector_is_counts():
+    assert find_counts(frames(*[[0, 1]] * 5_000)).highest.tolist() == [1] * 5_000

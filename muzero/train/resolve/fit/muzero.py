@@ -116,13 +116,14 @@ def _is_backgammon(env: EnvConfig) -> bool:
 
 
 def _describe(command: Command) -> TaskDescription:
-    """Keeps the layout of `init_from` if it fits, since its release may have found another one."""
+    """Keeps the layout of the command's network or of `init_from`, if it fits."""
     task = command.describe("any")
     source = command.source
-    theirs = saved_layout(source.env) if source else None
-    if theirs is None or task.found is None or theirs.name == task.layout:
+    named = network_layout(command.composed.network, GameLayout)
+    wanted = named or (saved_layout(source.env) if source else None)
+    if wanted is None or wanted.name == task.layout or not (named or task.found):
         return task
-    kept = command.describe(theirs.name)
+    kept = command.describe(wanted.name)
     return kept if kept.found else task
 
 
@@ -162,14 +163,13 @@ def _fit_history(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     """Shows the network the last moves, if the game has passes or turns of several parts."""
     config = command.config
     layout = network_layout(config.network, GameLayout)
-    reads_history = layout is not None and layout.reads_history
-    takes_history = reads_history or config.network.built_transition in ("latent", "codes")
+    takes_history = layout is not None or config.network.built_transition in ("latent", "codes")
     if not (command.may_stack_frames and takes_history):
         return command
     if task.num_frames > config.env.num_stacked_frames:
         reason = "a move can leave the position unchanged, so one frame does not show a pass"
         return command.choose({"env.num_stacked_frames": task.num_frames}, reason)
-    if reads_history and spec.turn_order == "repeated":
+    if layout and layout.shows_last_move and spec.turn_order == "repeated":
         reason = "a player may move twice in a row, and the first move can restrict the second"
         return command.choose({"env.num_stacked_frames": 2}, reason)
     return command
