@@ -132,7 +132,7 @@ class Completion:
             return None
 
         network = given.network
-        kind = "any" if layout is not None or network.transition == "changes" else None
+        kind = "any" if layout is not None or network.reads_layout else None
         named = layout_class(network) or network_layout(network, Layout)
         if named and named.name in all_layouts(Layout) and not issubclass(named, TrackedLayout):
             kind = named.name
@@ -197,7 +197,7 @@ def _is_exact(config: Config, task: TaskDescription) -> bool:
     """Returns whether the model has no chance outcomes because random play showed none."""
     if not isinstance(config.env, GymConfig) or task.has_chance or config.env.stochastic:
         return False
-    if config.network.has_entities or config.network.has_action_values:  # they allow for chance
+    if config.network.is_scalar or config.network.has_action_values:  # they allow for chance
         return False
     return config.search.dynamics == "learned" and not make_spec(config.env).actions.is_row
 
@@ -207,7 +207,7 @@ def _needs_probe(config: Config) -> bool:
     if config.env.kind == "atari":
         return config.env.tracker is not None
     if config.data.offline:
-        return config.network.transition == "changes"
-    is_derived = config.network.transition == "changes" or config.network.has_action_values
+        return config.network.reads_layout
+    is_derived = config.network.reads_layout or config.network.has_action_values
     has_nulls = bool(unset(config, dict.fromkeys(_PROBED)))
     return is_derived or has_nulls or config.env.kind == "open_spiel" or bool(config.init_from)

@@ -51,9 +51,9 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
         command = layout.fit_training(command, spec, task)
     elif not isinstance(config.network, MLPConfig):
         command = command.choose(block("other_network"), "they suit a large network")
-    elif learns_model and config.network.transition != "changes":
+    elif learns_model:
         command = command.choose(block("latent_mlp"), "they suit an MLP with a latent model")
-    follows_rule = config.network.transition == "changes" and "experiment" not in command.given
+    follows_rule = config.network.reads_layout and "experiment" not in command.given
     if follows_rule:
         command = fit_sizes(_fit_storage(fit_roles(command), spec, task))
     budget = config.replay.max_env_steps
@@ -164,23 +164,20 @@ def _fit_capacity(command: Command, spec: EnvSpec, follows_rule: bool) -> Comman
 def _omits_state(command: Command) -> bool:
     """Returns whether a model of changes lacks what it needs to know the legal moves."""
     config = command.config
-    if config.network.transition != "changes":
-        return False
     return command.probe.played(replace(config, env=describe_env(config.env))).omits_state
 
 
 def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
     """Trades the search's depth for breadth in the games where depth is expensive."""
     has_rules = command.composed.search.dynamics == "rules"
-    has_afterstates = (
-        task.has_chance and not has_rules and command.config.network.transition == "changes"
-    )
+    searches_changes = not has_rules and command.config.network.reads_layout
+    has_afterstates = searches_changes and task.has_chance
     if has_afterstates:
         one_move: Settings = {"search.max_depth": 1, "selfplay.epsilon": AFTERSTATE_EPSILON}
         if isinstance(command.config.env, GymConfig):
             one_move["env.stochastic"] = False  # it would ask for chance codes
         command = command.choose(one_move, "the model predicts afterstates")
-    elif not has_rules and _omits_state(command):
+    elif searches_changes and _omits_state(command):
         reason = "observations omit state, so a deeper search would play illegal moves"
         command = command.choose({"search.max_depth": 1}, reason)
     if coupled := command.coupled("evaluation_simulations"):

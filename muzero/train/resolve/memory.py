@@ -53,7 +53,7 @@ def fit_memory(command: Command) -> Command:
 def _may_shrink(command: Command) -> bool:
     """Returns whether the sizes are derived, valid, and meant for this machine."""
     config = command.config
-    if DERIVED not in saved_interface(config.env) or config.network.transition != "changes":
+    if DERIVED not in saved_interface(config.env) or not config.network.reads_layout:
         return False
     if command.given.keys() & {"experiment", "debug"} or command.custom_file or problems(config):
         return False

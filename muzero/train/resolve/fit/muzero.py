@@ -99,7 +99,7 @@ def layout_entry(config: Config, task: TaskDescription) -> dict[str, Any] | None
     """Returns the entry `DERIVED` for a recipe that names its network."""
     if task.num_players == 2:
         return _entry(task, config)
-    if config.network.has_entities and task.found is not None:
+    if config.network.is_scalar and task.found is not None:
         return as_entry(entities.run_layout(config, task))
     return None  # the network's checks report that
 
@@ -137,7 +137,7 @@ def _fit_network(command: Command, task: TaskDescription, has_chance: bool) -> C
     if (named := command.named_layout) and issubclass(named, GameLayout):
         return named.fit(command, task)
     source = source_config(config)
-    if source is not None and source.network.transition != "changes":
+    if source is not None and not source.network.reads_layout:
         raise Unsuitable(f"init_from={config.init_from} has a latent model")
 
     layout = task.found
@@ -148,7 +148,7 @@ def _fit_network(command: Command, task: TaskDescription, has_chance: bool) -> C
         if unmet := why_unmet(command, of_layout(layout, has_afterstates=has_afterstates)):
             return _latent_network(command.pass_over("muzero", unmet, "latent"), has_chance)
         return layout.fit(command, task)
-    if "network" in command.given and config.network.transition == "changes":
+    if "network" in command.given and config.network.reads_layout:
         return command
     raise Unsuitable(reason)
 
