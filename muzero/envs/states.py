@@ -130,11 +130,19 @@ class GameRules(Protocol):
         ...
 
     def successors(
-        self, states: Sequence[State], actions: Sequence[list[int]], draws: Sequence[Draws]
+        self,
+        states: Sequence[State],
+        actions: Sequence[list[int]],
+        draws: Sequence[Draws],
+        *,
+        is_last: bool = False,
     ) -> Successors:
         """Plays all legal `actions[n]` of each state, without modifying it.
 
         With one draw, each move has one result.
+
+        Args:
+            is_last: The caller will not use the new states, so they need not be complete.
         """
         ...
 

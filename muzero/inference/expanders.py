@@ -60,9 +60,18 @@ class Expander(Protocol):
         ...
 
     def expand(
-        self, positions: Sequence[Position], actions: Sequence[list[int]], draws: Sequence[Draws]
+        self,
+        positions: Sequence[Position],
+        actions: Sequence[list[int]],
+        draws: Sequence[Draws],
+        *,
+        is_last: bool = False,
     ) -> Results:
-        """Plays the `actions[n]` of each position, and values the results in one network call."""
+        """Plays the `actions[n]` of each position, and values the results in one network call.
+
+        Args:
+            is_last: Whether no result will be entered.
+        """
         ...
 
     def enter(self, following: Sequence[Position]) -> tuple[list[Position], BoolArray]:
@@ -96,10 +105,16 @@ class RulesExpander:
         return self._network.predict(observation), [_Seen(*pair) for pair in pairs]
 
     def expand(
-        self, positions: Sequence[_Seen], actions: Sequence[list[int]], draws: Sequence[Draws]
+        self,
+        positions: Sequence[_Seen],
+        actions: Sequence[list[int]],
+        draws: Sequence[Draws],
+        *,
+        is_last: bool = False,
     ) -> Results:
         """Plays the moves, each with the chance outcomes of its position's `draws`."""
-        found = self._rules.successors([each.state for each in positions], actions, draws)
+        states = [each.state for each in positions]
+        found = self._rules.successors(states, actions, draws, is_last=is_last)
         moves = found.moves
         goes_on = moves.turn != 0
         observation = moves.frames
@@ -164,7 +179,12 @@ class LearnedExpander:
         return self._model.roots(observation), [(row, ROOT_INDEX) for row in rows]
 
     def expand(
-        self, positions: Sequence[Position], actions: Sequence[list[int]], draws: Sequence[Draws]
+        self,
+        positions: Sequence[Position],
+        actions: Sequence[list[int]],
+        draws: Sequence[Draws],
+        *,
+        is_last: bool = False,
     ) -> Results:
         """Predicts one result for each move. Its value averages over any chance."""
         row, parent = np.repeat(positions, [len(each) for each in actions], axis=0).T

@@ -101,7 +101,8 @@ class Lookahead:
         counts = np.clip(num_simulations // moves.counts, 1, self.most_draws).tolist()
         keys = rng.integers(2**62, size=len(legal)).tolist()
         root, positions = self.expander.roots(observation, states)
-        results = self.expander.expand(positions, moves.lists(), list(map(Draws, counts, keys)))
+        draws = list(map(Draws, counts, keys))
+        results = self.expander.expand(positions, moves.lists(), draws, is_last=True)
         qvalues = moves.padded(results.qvalues(), 0.0)
 
         scores = moves.gathered(root.prior_logits) + self.sigma(qvalues, moves.exists)

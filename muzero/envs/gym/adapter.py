@@ -437,8 +437,11 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
 
     def _finite_frame(self, frame: Observation) -> Observation:
         """Returns a copy as it is stored, which a failing step cannot overwrite."""
-        with np.errstate(over="ignore"):
-            frame = frame.astype(self.frames.frame_dtype)
+        if frame.dtype == self.frames.frame_dtype:
+            frame = frame.copy()
+        else:
+            with np.errstate(over="ignore"):
+                frame = frame.astype(self.frames.frame_dtype)
         if not self.frames.is_finite(frame):
             raise NotFinite(
                 f"{self.name}: an observation holds a value that is not finite: "

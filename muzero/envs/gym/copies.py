@@ -9,15 +9,19 @@ import io
 import pickle
 import random
 from copy import deepcopy
+from dataclasses import dataclass
+from functools import cached_property, lru_cache
 from operator import attrgetter
 from types import FunctionType
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Protocol, cast
 
 import gymnasium
 import numpy as np
 from gymnasium.envs.registration import EnvSpec
 
+from muzero.envs.gym.copy_plan import CopyPlan
 from muzero.envs.gym.internals import all_layers, generator_paths, is_generator
+from muzero.envs.gym.strata import ONLY_DRAW, Stratum, stratified_states
 from muzero.envs.gym.wrappers import AnyEnv, layers
 
 
@@ -26,10 +30,15 @@ def derived_key(*numbers: int) -> int:
     return hash(numbers) % 2**63
 
 
-def reseed(generators: list[Any], key: int) -> None:
+def reseed(generators: list[Any], key: int, stratum: Stratum = ONLY_DRAW) -> None:
     """Seeds NumPy, Python and PyTorch generators in place, each differently."""
     for index, generator in enumerate(generators):
         seed = derived_key(key, index)
+        if stratum.count > 1:
+            if type(bits := getattr(generator, "bit_generator", None)) is np.random.PCG64:
+                bits.state = stratified_states(seed, stratum.count)[stratum.number]
+                continue
+            seed = derived_key(seed, stratum.number)
         if isinstance(generator, np.random.Generator):
             generator.bit_generator.state = _seeded_state(type(generator.bit_generator), seed)
         elif isinstance(generator, np.random.RandomState | random.Random):
@@ -38,15 +47,24 @@ def reseed(generators: list[Any], key: int) -> None:
             generator.manual_seed(seed)
 
 
-def _copy_generator(source: Any, target: Any) -> None:
-    if isinstance(source, np.random.Generator):
-        target.bit_generator.state = source.bit_generator.state
-    elif isinstance(source, random.Random):
-        target.setstate(source.getstate())
+def generator_state(generator: Any) -> Any:
+    """Returns the state of a generator of any kind that `reseed` takes."""
+    if isinstance(generator, np.random.Generator):
+        return generator.bit_generator.state
+    return generator.getstate() if isinstance(generator, random.Random) else generator.get_state()
+
+
+def set_generator_state(generator: Any, state: Any) -> None:
+    """Restores a result of `generator_state`."""
+    if isinstance(generator, np.random.Generator):
+        generator.bit_generator.state = state
+    elif isinstance(generator, random.Random):
+        generator.setstate(state)
     else:
-        target.set_state(source.get_state())
+        generator.set_state(state)
 
 
+@lru_cache(maxsize=64)  # all moves of a position get the same seeds
 def _seeded_state(kind: type[np.random.BitGenerator], seed: int) -> Any:
     if kind is not np.random.PCG64:
         return kind(seed).state
@@ -67,12 +85,14 @@ class Copier(Protocol):
 
     method: str
     """How it copies, for messages."""
+    seeded: list[Any]
+    """The generators that the last `restore` has seeded."""
 
     def capture(self, env: AnyEnv) -> Any:
         """Returns a snapshot of `env` that later steps of `env` do not change."""
         ...
 
-    def restore(self, snapshot: Any, key: int) -> AnyEnv:
+    def restore(self, snapshot: Any, key: int, stratum: Stratum = ONLY_DRAW) -> AnyEnv:
         """Returns an environment in the snapshot's state, seeded with `key`.
 
         It is valid until the next call.
@@ -120,22 +140,25 @@ class StateMethods:
         self.spare, self._set_state = spare, spare.get_wrapper_attr("set_state")
         # Paths instead of the generators themselves, which `set_state` may replace.
         self._paths = [attrgetter(path) for path in generator_paths(spare)]
+        self.seeded: list[Any] = []
 
     def capture(self, env: AnyEnv) -> Any:
         """Returns a copy of the state, since `get_state` may return the environment's arrays."""
         return _copied(env.get_wrapper_attr("get_state")())
 
-    def restore(self, snapshot: Any, key: int) -> AnyEnv:
+    def restore(self, snapshot: Any, key: int, stratum: Stratum = ONLY_DRAW) -> AnyEnv:
         """Sets a copy of the state, since `step` may modify it in place."""
         self._set_state(_copied(snapshot))
-        reseed([get(self.spare) for get in self._paths], key)
+        self.seeded = [get(self.spare) for get in self._paths]
+        reseed(self.seeded, key, stratum)
         return _without_time_limit(self.spare)
 
     def restore_like(self, snapshot: Any, original: AnyEnv) -> AnyEnv:
         """Sets the state, and that of each generator, which `get_state` may leave out."""
         self._set_state(_copied(snapshot))
         for path in set(generator_paths(original)) & set(generator_paths(self.spare)):
-            _copy_generator(*map(attrgetter(path), (original, self.spare)))
+            get = attrgetter(path)
+            set_generator_state(get(self.spare), generator_state(get(original)))
         return _without_time_limit(self.spare)
 
     def capture_step(self, env: AnyEnv, parent: Any) -> Any:
@@ -181,7 +204,8 @@ def _copied(state: Any) -> Any:
         return deepcopy(state)
 
 
-class _Copy(NamedTuple):
+@dataclass
+class _Copy:
     env: AnyEnv
     shared: dict[int, Any]
     """By id, the objects that further copies share with this one, which makes them cheaper."""
@@ -190,44 +214,50 @@ class _Copy(NamedTuple):
     has_ezpickle: bool
     """If not, copying needs no search for such layers."""
 
-    def copied(self) -> AnyEnv:
-        copy = _copy_by_attributes if self.has_ezpickle else deepcopy
-        return copy(self.env, dict(self.shared))
+    @cached_property
+    def plan(self) -> CopyPlan:
+        return CopyPlan(self.env, self.shared, _ezpickled(self.env) if self.has_ezpickle else ())
 
 
 class DeepCopies:
-    """Copies the environment and its wrappers with `copy.deepcopy`."""
+    """Copies the environment and its wrappers as `copy.deepcopy` does."""
 
     method = "copy.deepcopy"
 
+    def __init__(self) -> None:
+        self.seeded: list[Any] = []
+
     def capture(self, env: AnyEnv) -> _Copy:
         """Returns a deep copy."""
-        constants = _constants(env)
-        copy, pairs = _deep_copy(env, constants)
+        constants, ezpickled = _constants(env), _ezpickled(env)
+        copy, pairs = CopyPlan(env, constants, ezpickled).copy_with_parts()
         for _, layer in all_layers(copy):
             if vars(layer).get("render_mode") == "human":  # it would draw every step
                 layer.render_mode = None
         generators = [made for _, made in pairs if is_generator(made)]
         spaces = [made for _, made in pairs if isinstance(made, gymnasium.Space)]
         shared = constants | {id(each): each for each in (*generators, *spaces)}
-        return _Copy(_without_time_limit(copy), shared, generators, bool(_ezpickled(copy)))
+        return _Copy(_without_time_limit(copy), shared, generators, bool(ezpickled))
 
-    def restore(self, snapshot: _Copy, key: int) -> AnyEnv:
+    def restore(self, snapshot: _Copy, key: int, stratum: Stratum = ONLY_DRAW) -> AnyEnv:
         """Returns a new deep copy of the snapshot."""
-        reseed(snapshot.generators, key)
-        return snapshot.copied()
+        self.seeded = snapshot.generators
+        reseed(self.seeded, key, stratum)
+        return cast("AnyEnv", snapshot.plan.copy())
 
     def restore_like(self, snapshot: _Copy, original: AnyEnv) -> AnyEnv:
         """Returns a new deep copy of the snapshot, whose generators are still the original's."""
-        return snapshot.copied()
+        return cast("AnyEnv", snapshot.plan.copy())
 
     def capture_step(self, env: AnyEnv, parent: _Copy) -> _Copy:
         """Keeps `env` itself, which nothing else refers to."""
-        return parent._replace(env=_without_time_limit(env))
+        env = _without_time_limit(env)
+        return _Copy(env, parent.shared, parent.generators, parent.has_ezpickle)
 
     def generators(self, env: AnyEnv) -> list[Any]:
         """Returns all generators that a deep copy would contain."""
-        return [own for own, _ in _deep_copy(env, _constants(env))[1] if is_generator(own)]
+        _, pairs = CopyPlan(env, _constants(env), _ezpickled(env)).copy_with_parts()
+        return [own for own, _ in pairs if is_generator(own)]
 
     def digest(self, snapshot: _Copy) -> bytes | None:
         """Hashes the attributes of all layers, which `EzPickle` would leave out."""
@@ -236,29 +266,11 @@ class DeepCopies:
         return _digest([vars(layer) for layer in own], names)
 
 
-def _deep_copy(env: AnyEnv, shared: dict[int, Any]) -> tuple[AnyEnv, list[tuple[Any, Any]]]:
-    """Returns a deep copy of `env`, and each copied object paired with its copy."""
-    memo = dict(shared)
-    copy = _copy_by_attributes(env, memo)
-    # deepcopy keeps the originals alive in a list under the memo's own id.
-    return copy, [(own, memo[id(own)]) for own in memo.get(id(memo), ())]
-
-
-def _copy_by_attributes(env: AnyEnv, memo: dict[int, Any]) -> AnyEnv:
-    """Like `deepcopy`, but `EzPickle` layers keep their state instead of being constructed again.
-
-    Attributes that cannot be copied, such as a Box2D world, raise an error.
-    """
-    originals = _ezpickled(env)
-    for layer in originals:  # all of them first, since they may refer to each other
-        memo[id(layer)] = object.__new__(type(layer))
-    for layer in originals:
-        vars(memo[id(layer)]).update(deepcopy(vars(layer), memo))
-    return deepcopy(env, memo)
-
-
 def _ezpickled(env: AnyEnv) -> list[Any]:
-    """Returns the layers of which `deepcopy` would keep only the constructor's arguments."""
+    """Returns the layers of which `deepcopy` would keep only the constructor's arguments.
+
+    They are copied by their attributes, of which some, such as a Box2D world, may raise an error.
+    """
     return [
         layer
         for _, layer in all_layers(env)

@@ -264,6 +264,12 @@ class GymFrames:
                 f"{self.name}: an observation has no {_format_path(path)}, which its space "
                 f"declares: {observation!r}"
             ) from error
+        if type(part) is spaces.Discrete and type(observation) in (int, np.int64):
+            # `contains` and `flatten` take as long as a step of a small game.
+            one_hot = np.zeros(part.n, part.dtype)
+            if 0 <= (index := observation - int(part.start)) < len(one_hot):
+                one_hot[index] = 1
+                return one_hot
         if not isinstance(part, spaces.Box):
             if not part.contains(observation):
                 raise ValueError(

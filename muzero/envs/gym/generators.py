@@ -50,7 +50,7 @@ class SeedMixer:
         """Reseeds each generator from its own state and `seed`, if there is one."""
         if seed is not None:
             for generator in self.generators:
-                reseed([generator], derived_key(_number_from(generator), seed))
+                reseed([generator], derived_key(number_from(generator), seed))
 
 
 def mixing_seeds(env: gymnasium.Env[Any, Any]) -> gymnasium.Env[Any, Any]:
@@ -71,7 +71,8 @@ class _MixedSeeds(gymnasium.Wrapper[Any, Any, Any, Any]):
         return self.env.reset(seed=seed, options=options)
 
 
-def _number_from(generator: Any) -> int:
+def number_from(generator: Any) -> int:
+    """Returns a number that depends on the state of a generator, which it may advance."""
     if isinstance(generator, np.random.Generator | np.random.RandomState):
         return int.from_bytes(generator.bytes(8))
     if isinstance(generator, random.Random):

@@ -3,7 +3,8 @@
 Shapes: `n` states, `A` actions, `C` chance outcomes, `*F` shape of one frame.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import cached_property
 from itertools import chain
@@ -16,9 +17,17 @@ import numpy.typing as npt
 from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray
 from muzero.envs.gym.adapter import Row, make_row
-from muzero.envs.gym.copies import derived_key, make_copier
+from muzero.envs.gym.copies import (
+    derived_key,
+    generator_state,
+    make_copier,
+    reseed,
+    set_generator_state,
+)
 from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.game import GymPosition
+from muzero.envs.gym.generators import find_generators, number_from
+from muzero.envs.gym.strata import ONLY_DRAW, Stratum
 from muzero.envs.gym.wrappers import AnyEnv, Info
 from muzero.envs.states import STATE, Afterstates, Draws, Moves, RunningEnv, Successors
 
@@ -87,7 +96,9 @@ class GymRules:
         # Converts the actions and results of all copies. Index 1 keeps it from repeating warnings.
         self._config = replace(config, max_restarts=0)
         self._row = make_row(self._config, 1)
-        self.copier = make_copier(self._row.env)
+        self._spare = self._row.env
+        self.copier = make_copier(self._spare)
+        self._knows_chance = False
 
     def start(self, seed: int) -> GymState:
         """Returns the first state of the episode with this seed, including its frame."""
@@ -118,16 +129,26 @@ class GymRules:
         """Returns False: a finished episode has no state."""
         return False
 
-    def step(self, state: GymState, action: Any, key: int, like: AnyEnv | None = None) -> Outcome:
+    def step(
+        self,
+        state: GymState,
+        action: Any,
+        key: int,
+        like: AnyEnv | None = None,
+        *,
+        stratum: Stratum = ONLY_DRAW,
+        is_last: bool = False,
+    ) -> Outcome:
         """Plays `action` in a copy of `state` whose random generators are seeded with `key`.
 
         Args:
             like: For checks: the environment that `state` has just been copied from. The copy
                 then gets the states of its generators.
+            is_last: Whether the new state needs no snapshot.
         """
         try:
             if like is None:
-                env = self.copier.restore(state.snapshot, key)
+                env = self.copier.restore(state.snapshot, key, stratum)
             else:
                 env = self.copier.restore_like(state.snapshot, like)
         except Exception as error:
@@ -140,8 +161,8 @@ class GymRules:
                 f"search.dynamics=rules: a step failed in a copy of {self.spec.name} made with "
                 f"{self.copier.method} ({error.__cause__ or error!r}); {COPY_ADVICE}"
             ) from error
-        snapshot = None if result[2] else self.copier.capture_step(env, state.snapshot)
-        return self.outcome(state, result, snapshot, key)
+        snapshot = None if result[2] or is_last else self.copier.capture_step(env, state.snapshot)
+        return self.outcome(state, result, snapshot, key + stratum.number)
 
     def outcome(
         self, state: GymState, result: StepResult, snapshot: Any = None, key: int = 0
@@ -162,14 +183,20 @@ class GymRules:
         return _moves([self.step(state, each, derived_key(state.key, 0)) for state, each in pairs])
 
     def successors(
-        self, states: Sequence[GymState], actions: Sequence[list[int]], draws: Sequence[Draws]
+        self,
+        states: Sequence[GymState],
+        actions: Sequence[list[int]],
+        draws: Sequence[Draws],
+        *,
+        is_last: bool = False,
     ) -> Successors:
         """Plays all legal `actions[n]` of each state, once for each of its draws."""
-        samples = [
-            self._sample(state, action, drawn)
-            for state, own, drawn in zip(map(self.copy, states), actions, draws, strict=True)
-            for action in own
-        ]
+        with self._outside_restored():
+            samples = [
+                self._sample(state, action, drawn, is_last)
+                for state, own, drawn in zip(map(self.copy, states), actions, draws, strict=True)
+                for action in own
+            ]
         outcomes, weights = zip(*chain.from_iterable(samples), strict=True)
         moves = _moves(outcomes)
         frames = self.frames([state for state in moves.states if state is not None])
@@ -182,13 +209,9 @@ class GymRules:
 
     def act(self, states: Sequence[GymState], actions: Sequence[int]) -> Afterstates:
         """Samples the outcomes of the legal `actions[n]` from `states[n]`."""
-        pairs = zip(states, actions, strict=True)
-        return Afterstates(
-            [
-                self._sample(state, each, Draws(self.num_outcomes, state.key))
-                for state, each in pairs
-            ]
-        )
+        draws = [Draws(self.num_outcomes, state.key) for state in states]
+        with self._outside_restored():
+            return Afterstates(list(map(self._sample, states, actions, draws)))
 
     def probabilities(self, afterstates: Sequence[Samples]) -> FloatArray:
         """Returns the `[n, C]` frequencies of the sampled outcomes."""
@@ -220,14 +243,46 @@ class GymRules:
             f"({type(error).__name__}: {error}); {COPY_ADVICE}"
         )
 
-    def _sample(self, state: GymState, action: int, draws: Draws) -> Samples:
-        if draws.count == 1:
-            return [(self.step(state, action, derived_key(draws.key, 0)), 1.0)]
+    def _sample(self, state: GymState, action: int, draws: Draws, is_last: bool = False) -> Samples:
+        """Steps once for each draw. The caller restores the `_outside` generators."""
         distinct: dict[tuple[Any, ...], list[Outcome]] = {}
-        for sample in range(draws.count):
-            outcome = self.step(state, action, derived_key(draws.key, sample))
+        for number in range(draws.count):
+            stratum = Stratum(number, draws.count)
+            reseed(self._outside, ~draws.key, stratum)
+            outcome = self.step(state, action, draws.key, stratum=stratum, is_last=is_last)
+            if number == 0 and (draws.count == 1 or self._had_no_chance(draws.key, stratum)):
+                return [(outcome, 1.0)]
             distinct.setdefault(outcome.appearance, []).append(outcome)
         return [(same[0], len(same) / draws.count) for same in distinct.values()]
+
+    def _had_no_chance(self, key: int, stratum: Stratum) -> bool:
+        """Returns whether the last step drew no number, so that other draws would repeat it.
+
+        That says nothing while no step has been seen to use the generators that are known.
+        """
+        generators = [*self.copier.seeded, *self._outside]
+        after = list(map(number_from, generators))
+        reseed(self.copier.seeded, key, stratum)
+        reseed(self._outside, ~key, stratum)
+        is_unused = after == list(map(number_from, generators))
+        self._knows_chance |= not is_unused
+        return is_unused and self._knows_chance
+
+    @contextmanager
+    def _outside_restored(self) -> Iterator[None]:
+        """Keeps the seeds of a search from deciding the chance of the real game."""
+        saved = list(map(generator_state, self._outside))
+        try:
+            yield
+        finally:
+            for generator, state in zip(self._outside, saved, strict=True):
+                set_generator_state(generator, state)
+
+    @cached_property
+    def _outside(self) -> list[Any]:
+        """The generators that copies share with the real game, such as the global ones."""
+        own = {id(each) for each in self.copier.generators(self._spare)}
+        return [each for each in find_generators(self._spare) if id(each) not in own]
 
 
 COPY_ADVICE = (

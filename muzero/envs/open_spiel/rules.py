@@ -65,7 +65,12 @@ class OpenSpielRules:
         return self._moves(afterstates)
 
     def successors(
-        self, states: Sequence[pyspiel.State], actions: Sequence[list[int]], draws: Sequence[Draws]
+        self,
+        states: Sequence[pyspiel.State],
+        actions: Sequence[list[int]],
+        draws: Sequence[Draws],
+        *,
+        is_last: bool = False,
     ) -> Successors:
         """Plays all legal `actions[n]` of each state; see `SharedChance` for the outcomes."""
         children: list[pyspiel.State] = []
