@@ -499,5 +499,8 @@ def test_continuous_actions_reject_openings_and_central_inference() -> None:
 def test_a_problem_names_its_settings_and_its_fix() -> None:
     config = make_config(replay={"min_size": 9_000, "capacity": 8_000})
     (problem,) = validate.problems(config)
-    assert (problem.setting, problem.others) == ("replay.min_size", ("replay.capacity",))
+    assert problem.setting == "replay.min_size"
+    for name, solves, fails in (("min_size", 8_000, 8_001), ("capacity", 9_000, 8_999)):
+        assert problem.allows_default(f"replay.{name}", solves)
+        assert not problem.allows_default(f"replay.{name}", fails)
     assert problem.fix == "it must be at most replay.capacity, 8000"

@@ -103,11 +103,16 @@ def test_fleet_gets_the_preset():
     assert fitted(*CARTPOLE, "runtime=ray", "replay.max_env_steps=20000").reanalyze.searches_samples
 
 
-def test_conflicting_command_keeps_its_settings_and_says_so(caplog):
-    narrow = ("selfplay.num_games=64", "replay.error_buffer=1000")  # too small for the preset
-    overrides = (*CARTPOLE, *narrow, "replay.max_env_steps=20000")
+@pytest.mark.parametrize("setting", ["replay.error_buffer=1000", "search.dynamics=rules"])
+def test_conflicting_command_keeps_its_settings_and_says_so(setting, caplog):
+    overrides = (*CARTPOLE, setting, "replay.max_env_steps=20000")
     assert fitted(*overrides) == compose_unchecked(overrides)
-    assert "Not using the data-efficient settings" in caplog.text
+    assert f"data-efficient settings, because the command sets {setting}" in caplog.text
+
+
+def test_rules_keep_the_preset_if_the_command_turns_reanalyze_off():
+    rules = ("search.dynamics=rules", "reanalyze.fresh_fraction=0")
+    assert fitted(*CARTPOLE, *rules, "replay.max_env_steps=20000").learner.latent_loss_weight > 0
 
 
 @pytest.mark.medium

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.problem import Problem
+from muzero.config.limits import Range
 from muzero.config.schema import Config
 from muzero.host import engine_command
 from muzero.host.builtin_agents import PREFIX, builtin_agents
@@ -22,7 +23,7 @@ def evaluation_problems(config: Config) -> Iterator[Problem]:
             "evaluation.min_distinct_games",
             f"is {minimum}",
             f"it must be at most evaluation.games, {games}",
-            others=("evaluation.games",),
+            limits={"evaluation.games": Range(minimum)},
         )
     if config.evaluation.env_kwargs and config.env.kind != "gym":
         yield Problem(

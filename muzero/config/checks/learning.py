@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.problem import Problem
 from muzero.config.environments import OpenSpielConfig
+from muzero.config.limits import Range
 from muzero.config.replay import PROBE_FRACTION
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
@@ -55,7 +56,7 @@ def _ownership(config: Config, facts: Facts) -> Iterator[Problem]:
             f"is true, but selfplay.segment_length is {length}, so positions could be stored "
             "before their game ends",
             f"set it to {longest}, the length of the longest game",
-            others=("selfplay.segment_length",),
+            limits={"selfplay.segment_length": Range(longest)},
         )
 
 
@@ -66,19 +67,22 @@ def _replay(config: Config, facts: Facts) -> Iterator[Problem]:
             "replay.min_size",
             f"is {replay.min_size}",
             f"it must be at most replay.capacity, {replay.capacity}",
-            others=("replay.capacity",),
+            limits={
+                "replay.min_size": Range(0, replay.capacity),
+                "replay.capacity": Range(replay.min_size),
+            },
         )
     if replay.min_window is not None and replay.min_window < replay.min_size:
         yield Problem(
             "replay.min_window",
             f"is {replay.min_window}",
             f"it must be at least replay.min_size, {replay.min_size}",
-            others=("replay.min_size",),
+            limits={"replay.min_size": Range(0, replay.min_window)},
         )
     longest, num_shards = _longest_segment(config, facts), 1
     if isinstance(config.runtime, RayRuntimeConfig):
         num_shards = config.runtime.num_replay_shards
-    if longest > replay.capacity // num_shards:
+    if (excess := longest - replay.capacity // num_shards) > 0:
         shared = f", shared by runtime.num_replay_shards={num_shards}" if num_shards > 1 else ""
         yield Problem(
             "replay.capacity",
@@ -86,7 +90,11 @@ def _replay(config: Config, facts: Facts) -> Iterator[Problem]:
             "(selfplay.segment_length and its context of targets.td_steps and "
             "learner.num_unroll_steps)",
             f"enlarge it to at least {longest * num_shards}",
-            others=("selfplay.segment_length", "targets.td_steps", "learner.num_unroll_steps"),
+            limits={
+                "replay.capacity": Range(longest * num_shards),
+                "selfplay.segment_length": Range(0, config.selfplay.segment_length - excess),
+                "targets.td_steps": Range(0, config.targets.td_steps - excess),
+            },
         )
     if replay.error_buffer is not None:
         # All environments may insert at once. Unless that and a batch fit in the band, it
@@ -94,6 +102,8 @@ def _replay(config: Config, facts: Facts) -> Iterator[Problem]:
         inserted = config.selfplay.num_games * replay.samples_per_insert
         needed = max(1.0, replay.samples_per_insert, (inserted + batch_size) / 2)
         if replay.error_buffer < needed:
+            band = 2 * replay.error_buffer
+            room = band - batch_size
             yield Problem(
                 "replay.error_buffer",
                 f"is {replay.error_buffer:g}, which could deadlock self-play and the learner: "
@@ -101,7 +111,11 @@ def _replay(config: Config, facts: Facts) -> Iterator[Problem]:
                 f"and replay.samples_per_insert {replay.samples_per_insert:g} need at least "
                 f"{needed:g}",
                 "null chooses a suitable value",
-                others=("learner.batch_size", "selfplay.num_games", "replay.samples_per_insert"),
+                limits={
+                    "learner.batch_size": Range(0, band - inserted),
+                    "selfplay.num_games": Range(0, room / replay.samples_per_insert),
+                    "replay.samples_per_insert": Range(0, room / config.selfplay.num_games),
+                },
             )
 
     often, age = replay.max_times_sampled, replay.max_behaviour_age
@@ -111,7 +125,7 @@ def _replay(config: Config, facts: Facts) -> Iterator[Problem]:
             f"is {often}, below replay.samples_per_insert, {replay.samples_per_insert:g}: "
             "positions would be used up before the replay ratio is reached",
             "raise it, or lower samples_per_insert",
-            others=("replay.samples_per_insert",),
+            limits={"replay.samples_per_insert": Range(0, often)},
         )
     if age is not None and age < config.selfplay.weights_interval:
         yield Problem(
@@ -119,7 +133,7 @@ def _replay(config: Config, facts: Facts) -> Iterator[Problem]:
             f"is {age}, below selfplay.weights_interval, {config.selfplay.weights_interval}: "
             "positions would be too old as soon as they are played",
             "raise it, or lower weights_interval",
-            others=("selfplay.weights_interval",),
+            limits={"selfplay.weights_interval": Range(0, age)},
         )
     yield from _end_of_data(config, facts)
 
@@ -160,7 +174,7 @@ def _end_of_data(config: Config, facts: Facts) -> Iterator[Problem]:
             f"replay.min_size={replay.min_size} positions, and the {num_games} games may hold "
             f"back {held_back} until their segments are complete",
             f"set it to at least {needed}, or lower selfplay.num_games or segment_length",
-            others=("replay.min_size", "selfplay.num_games"),
+            limits={"replay.min_size": Range(0, replay.min_size + replay.max_env_steps - needed)},
         )
     for name in ("max_times_sampled", "max_behaviour_age"):
         limit = getattr(replay, name)

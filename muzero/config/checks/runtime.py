@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 
 from muzero.config.checks.problem import Problem
+from muzero.config.limits import Range
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 
@@ -23,7 +24,7 @@ def runtime_problems(config: Config) -> Iterator[Problem]:
             "learner.warmup_steps",
             f"is {config.learner.warmup_steps}",
             f"it must be at most learner.num_steps, {config.learner.num_steps}",
-            others=("learner.num_steps",),
+            limits={"learner.num_steps": Range(config.learner.warmup_steps)},
         )
     replicas, batch_size = config.learner.replicas, config.learner.batch_size
     if config.learner.sync == "allreduce" and replicas > max(1, batch_size):
@@ -31,7 +32,7 @@ def runtime_problems(config: Config) -> Iterator[Problem]:
             "learner.replicas",
             f"is {replicas}, which cannot split batches of learner.batch_size={batch_size}",
             "lower the number of replicas or raise the batch size",
-            others=("learner.batch_size",),
+            limits={"learner.batch_size": Range(replicas)},
         )
     if isinstance(config.runtime, RayRuntimeConfig):
         yield from _fleet(config, config.runtime)

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 from muzero.config.checks.problem import Problem
+from muzero.config.limits import Range
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config, SearchConfig, SelfPlayConfig
 
@@ -37,7 +38,7 @@ def selfplay_problems(config: Config) -> Iterator[Problem]:
                 "selfplay.fast_simulations",
                 f"is {selfplay.fast_simulations}",
                 f"it must be below {name}, {full}, unless selfplay.full_search_fraction is 1",
-                others=(name,),
+                limits={name: Range(selfplay.fast_simulations + 1)},
             )
 
 
@@ -84,7 +85,7 @@ def _progressive_simulations(config: SelfPlayConfig, search: SearchConfig) -> It
             f"is {stages}",
             f"all must be below {name}, {final}, which applies after the last stage and sets the "
             "size of the tree; raise it, or remove the larger entries",
-            others=(name,),
+            limits={name: Range(max(stages) + 1)},
         )
 
 

@@ -8,7 +8,6 @@ from pkgutil import resolve_name
 from typing import NamedTuple
 
 from muzero.config.algorithms import ALGORITHMS, algorithm_of
-from muzero.config.checks.problem import Problem
 from muzero.config.presets import group_settings
 from muzero.config.schema import Config
 from muzero.config.store import config_dir
@@ -18,13 +17,7 @@ from muzero.envs.registry import has_two_players, make_spec, why_seats
 from muzero.envs.task.detection import layout_advice, why_no_layout
 from muzero.layouts.base import Unsuitable
 from muzero.network.custom import is_layout
-from muzero.train.resolve.command import (
-    Choice,
-    Command,
-    as_text,
-    value_of,
-    with_values,
-)
+from muzero.train.resolve.command import Choice, Command, as_text, value_of
 from muzero.train.resolve.recorded import source_runs
 from muzero.train.resolve.requirements import why_unmet
 
@@ -193,7 +186,7 @@ def _fitted(command: Command, candidate: Candidate) -> Command:
     command = replace(command, choices=(preset, *command.choices))
     fitted: Command = resolve_name(ALGORITHMS[name].fit)(command)
     if name in ("muzero", "action_values") and not (has_own or command.custom_file):
-        fitted = _give_way(fitted, name)
+        fitted = _with_defaults_for_conflicts(fitted, name)
     if candidate.why_not_muzero:
         fitted = fitted.pass_over("muzero", candidate.why_not_muzero)
     if (used := algorithm_of(fitted.config).name) != label:
@@ -203,21 +196,16 @@ def _fitted(command: Command, candidate: Candidate) -> Command:
     return fitted
 
 
-def _give_way(command: Command, algorithm: str) -> Command:
-    """Resets each automatic setting that a problem names to the schema's default, if that helps."""
-    conflicts = problems(command.config)
+def _with_defaults_for_conflicts(command: Command, algorithm: str) -> Command:
+    """Gives an automatic setting its default where a conflict states that this solves it."""
+    config = command.config
+    conflicts = problems(config)
     for name in group_settings("algorithm", algorithm) | command.chosen:
         section, _, leaf = name.partition(".")
-        naming = [each for each in conflicts if name in (each.setting, *each.others)]
-        if not naming or section in ("env", "network") or name in command.stated:
+        if not (conflicts and leaf) or section in ("env", "network") or name in command.stated:
             continue
-        reset = {name: getattr(type(getattr(command.config, section))(), leaf)}
-        remaining = problems(with_values(command.config, reset))
-        if _subjects(remaining) < _subjects(conflicts):
-            command = command.choose(reset, f"otherwise {naming[0].statement}")
-            conflicts = remaining
+        default = getattr(type(getattr(config, section))(), leaf, None)
+        if solved := [each for each in conflicts if each.allows_default(name, default)]:
+            command = command.choose({name: default}, f"otherwise {solved[0].statement}")
+            conflicts = [each for each in conflicts if each not in solved]
     return command
-
-
-def _subjects(found: list[Problem]) -> set[tuple[str, ...]]:
-    return {(each.setting, *each.others) for each in found}

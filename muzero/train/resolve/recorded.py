@@ -12,7 +12,7 @@ from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.config.store import load_config
 from muzero.config.supports import fit_supports, transform
-from muzero.config.validate import check, problems
+from muzero.config.validate import check
 from muzero.data.dataset import Dataset
 from muzero.data.sources import absolute_paths, find_sources
 from muzero.data.summary import Summary, summarize
@@ -28,6 +28,11 @@ from muzero.runtime.memory import GIGABYTE, replay_copies
 from muzero.train.resolve import scales
 from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
 from muzero.train.resolve.command import Command, as_overrides, with_values
+from muzero.train.resolve.requirements import (
+    of_data_efficient,
+    of_reanalyzed_batches,
+    why_unsupported,
+)
 from muzero.train.resolve.rescaling import with_statistics
 from muzero.train.resolve.sizes import LONG_RUN
 
@@ -157,19 +162,19 @@ def _with_offline_preset(command: Command, given: Collection[str]) -> Config:
         elif groups["data_efficient"] == "image":
             groups["targets.td_steps"] = 3  # for the reason given in the `offline` preset
     chosen = {name: value for name, value in groups.items() if name not in given}
-    candidate = command.config_with(command.chosen | chosen)
-    if candidate.reanalyze.fresh_fraction == 0.0 and not any(
-        name in given for name in ("reanalyze", "reanalyze.fresh_fraction")
-    ):
+    is_stated = any(name in given for name in ("reanalyze", "reanalyze.fresh_fraction"))
+    if not (groups or is_stated) and config.reanalyze.fresh_fraction == 0.0:
         chosen["reanalyze"] = "sampled"
-        candidate = command.config_with(command.chosen | chosen)
-    listed = " ".join(as_overrides(chosen))
-    if conflicts := problems(candidate):
-        logger.warning("Not using %s for offline learning: %s", listed, conflicts[0])
+    if not chosen:
         return config
-    if chosen:
-        logger.info("Offline learning: using %s", listed)
-    return candidate
+
+    listed = " ".join(as_overrides(chosen))
+    requirements = of_data_efficient if groups else of_reanalyzed_batches
+    if unmet := why_unsupported(command, requirements(command)):
+        logger.warning("Not using %s for offline learning, because %s", listed, unmet)
+        return config
+    logger.info("Offline learning: using %s", listed)
+    return command.config_with(command.chosen | chosen)
 
 
 def _with_recorded_frames(config: Config) -> Config:

@@ -105,11 +105,35 @@ def why_unmet(command: Command, requirements: Requirements) -> str | None:
             continue
         if name in others - own or not _is_supported(command, name, requirements.stated):
             return command.quoted(name)
-    for name in requirements.always:
-        if not _is_supported(command, name, requirements.always):
-            value = as_text(value_of(config, name))
-            return command.quoted(name) if name in typed else f"the command has {name}={value}"
+    return why_unsupported(command, requirements.always)
+
+
+def why_unsupported(command: Command, supported: Supported) -> str | None:
+    """Returns a clause that names a value which is not supported, whatever has set it, or None."""
+    for name in supported:
+        if not _is_supported(command, name, supported):
+            if name in command.given:
+                return command.quoted(name)
+            return f"the command has {name}={as_text(value_of(command.composed, name))}"
     return None
+
+
+def of_reanalyzed_batches(command: Command) -> Supported:
+    """Returns the requirements of `reanalyze=sampled`, as far as the command leaves it on."""
+    if command.turns_reanalyze_off:
+        return {}
+    gate = {} if "reanalyze.positions" in command.given else {"gatekeeping.interval": (0,)}
+    return {"search.dynamics": ("learned",), **gate}
+
+
+def of_data_efficient(command: Command) -> Supported:
+    """Returns the requirements of the `data_efficient` presets, which train a latent model."""
+    return {
+        **of_reanalyzed_batches(command),
+        "network.transition": ("auto", "latent", "codes", "frames"),
+        "network.action_values": (False,),
+        "replay.error_buffer": (None,),  # it would have to suit their replay ratio
+    }
 
 
 def _network_settings(backbone: str) -> set[str]:

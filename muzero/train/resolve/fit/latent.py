@@ -3,10 +3,10 @@
 import logging
 
 from muzero.config.environments import GymConfig
-from muzero.config.validate import problems
 from muzero.envs.registry import make_spec
 from muzero.train.resolve.budget import OPT_OUTS, Effort, preset_groups, schedule
 from muzero.train.resolve.command import Command
+from muzero.train.resolve.requirements import of_data_efficient, why_unsupported
 
 logger = logging.getLogger(__name__)
 
@@ -27,6 +27,9 @@ def fit(command: Command) -> Command:
         or given.get("data_efficient") == "off"
     ):
         return command
+    if unmet := why_unsupported(command, of_data_efficient(command)):
+        logger.warning("Not using the data-efficient settings, because %s", unmet)
+        return command
     reason = f"the budget is {budget:,} steps"
     fitted = command.insist(
         preset_groups(make_spec(config.env)),
@@ -39,11 +42,4 @@ def fit(command: Command) -> Command:
             "deterministic model, which predicts the expected outcome of a step. If chance matters "
             f"in {config.env.name}, set env.stochastic=true, or env.stochastic=null to detect it",
         )
-    fitted = fitted.insist(schedule(fitted.config, budget, given, EFFORT), reason)
-    if (conflicts := problems(fitted.config)) and not problems(config):
-        logger.warning(
-            "Not using the data-efficient settings, which conflict with this command: %s",
-            conflicts[0],
-        )
-        return command
-    return fitted
+    return fitted.insist(schedule(fitted.config, budget, given, EFFORT), reason)
