@@ -281,7 +281,7 @@ def _reanalyze(config: Config) -> Iterator[Problem]:
     needs_grid = (
         "which needs algorithm=muzero on a single-player grid or table (docs/one_player.md)"
     )
-    if config.reanalyze.imagines and not config.network.has_entities:
+    if config.reanalyze.imagines and not config.network.is_scalar:
         yield Problem("reanalyze.positions", f"is 'imagined', {needs_grid}", "set it to stalest")
     if not config.reanalyze.searches_samples:
         return

@@ -67,7 +67,7 @@ def fit_to_data(command: Command, given: Collection[str]) -> Config:
     if not config.data.paths:
         return config
     check(config)
-    imitates = algorithm_of(config).name == "muzero" and not config.network.has_entities
+    imitates = algorithm_of(config).name == "muzero" and not config.network.is_scalar
     if config.data.offline and algorithm_of(config).supports("sampled") and not imitates:
         config = _with_offline_preset(command, given)
     paths = absolute_paths(config.data.paths)

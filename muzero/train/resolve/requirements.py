@@ -97,7 +97,7 @@ def why_unmet(command: Command, requirements: Requirements) -> str | None:
     others = _network_settings(config.network.kind)
     if requirements.backbone != "mlp":  # action values may come next
         others |= _network_settings("mlp")
-    if config.network.transition == "changes" or typed.keys() & (own - others):
+    if config.network.reads_layout or typed.keys() & (own - others):
         return None
 
     for name in typed:
