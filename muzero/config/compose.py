@@ -17,7 +17,14 @@ from omegaconf.errors import OmegaConfBaseException
 from muzero.config.overrides import check_backbone, check_overrides, for_any_backbone, for_hydra
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.sources import cloned, recipe_sources
-from muzero.config.store import config_dir, config_groups, parse_override, to_config
+from muzero.config.store import (
+    config_dir,
+    config_groups,
+    explicit_names,
+    names_of,
+    parse_override,
+    to_config,
+)
 from muzero.config.validate import check
 
 Settings = dict[str, Any]
@@ -69,7 +76,9 @@ class Composer:
         parsed = [parse_override(for_any_backbone(each)) for each in overrides]
         # The directory is not part of the result, and would make every composition a new one.
         parsed = [each for each in parsed if each.key_or_group != _RUN_DIR]
-        self._names = {name for each in parsed for name in _names(each)}
+        self._names = {name for each in parsed for name in names_of(each)}
+        self.explicit = explicit_names(parsed)
+        """The value of `Config.explicit`."""
         self._values = list(filter(_is_value, parsed))
         self._options = [str(each.input_line) for each in parsed if not _is_value(each)]
 
@@ -103,12 +112,6 @@ class Composer:
         except HydraException as error:
             raise ValueError(str(error)) from error
         return composed
-
-
-def _names(override: Override) -> list[str]:
-    """Returns what an override sets: its key, and the entries of `section={name: value}`."""
-    key, value = override.key_or_group, override.value()
-    return [key, *(f"{key}.{name}" for name in value)] if isinstance(value, dict) else [key]
 
 
 def _options(settings: Settings) -> list[str]:

@@ -365,6 +365,10 @@ class Config:
     league: LeagueConfig = field(default_factory=LeagueConfig)
     evaluation: EvaluationConfig = field(default_factory=EvaluationConfig)
     logger: LoggerConfig = field(default_factory=LoggerConfig)
+    explicit: list[str] = field(default_factory=list, compare=False)
+    """Written by the run: the settings and groups that its commands have set, as opposed to
+    presets and automatic choices.
+    """
     run_dir: str = "${hydra:runtime.output_dir}"
     """Run directory; by default `runs/<env.name>/<time>`."""
     resume: str | None = None

@@ -3,7 +3,7 @@
 import json
 import re
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, fields, is_dataclass
 from functools import cache, lru_cache
 from itertools import takewhile
@@ -157,13 +157,11 @@ def save_changes(config: Config, run_dir: str | Path, learner_step: int) -> list
     comments at the top of the file.
     """
     target = Path(run_dir) / CONFIG_FILE
-    changes = list(map(str, differences(plain_settings(load_config(run_dir)), config)))
-    if changes:
-        _write(
-            config,
-            target,
-            [*history(run_dir), f"from learner step {learner_step}: {', '.join(changes)}"],
-        )
+    saved, header = load_config(run_dir), history(run_dir)
+    if changes := list(map(str, differences(plain_settings(saved), config))):
+        header.append(f"from learner step {learner_step}: {', '.join(changes)}")
+    if changes or config.explicit != saved.explicit:
+        _write(config, target, header)
     return changes
 
 
@@ -227,7 +225,7 @@ def load_config(
         saved = _read_settings(path) if restricted is None else restricted
         if absent := [name for name in VARIANTS if name not in saved]:
             raise ValueError(f"it has no section {absent[0]}" if saved else "it is empty")
-        settings = migrate(saved, path)
+        settings = migrate(saved, path, history(run))
         if runtime is not None:
             own = [each.name for each in fields(VARIANTS["runtime"][runtime])]
             shared = {name: x for name, x in settings["runtime"].items() if name in own}
@@ -246,6 +244,7 @@ def load_config(
     for override in overrides:
         _apply(merged, override, run, overrides, free)
     config = to_config(merged)
+    config.explicit = sorted({*config.explicit, *explicit_names(map(parse_override, overrides))})
     # Set last, so that `${...}` in a path is not interpolated.
     config.run_dir = config.run_dir or str(run)
     return config
@@ -311,6 +310,19 @@ def parse_override(text: str) -> Override:
             f"{text!r} cannot be read ({reason}); write setting=value, and quote a value with "
             "special characters: \"setting='my value'\""
         ) from error
+
+
+def names_of(override: Override) -> list[str]:
+    """Returns what an override sets: its key, and the entries of `section={name: value}`."""
+    key, value = override.key_or_group, override.value()
+    return [key, *(f"{key}.{name}" for name in value)] if isinstance(value, dict) else [key]
+
+
+def explicit_names(overrides: Iterable[Override]) -> list[str]:
+    """Returns the settings and groups that the overrides set, as `Config.explicit` lists them."""
+    keys = (key for each in overrides if not each.is_hydra_override() for key in names_of(each))
+    names = {".".join(re.split(r"[./]", key)[:2]) for key in keys}
+    return sorted(names.difference(NOT_SAVED))
 
 
 def explain_value(arguments: Sequence[str]) -> str | None:

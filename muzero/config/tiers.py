@@ -51,6 +51,7 @@ EXPERIMENTAL = {
 """Space-separated names or wildcard patterns by section."""
 
 INTERNAL = {
+    "": "explicit",
     "env": "compatibility",
     "network": "compatibility advantage_rank reward_unit brightness_unit other_sprites_weight "
     "reward_weight end_weight",

@@ -2,7 +2,8 @@
 
 import copy
 import logging
-from collections.abc import Mapping
+import re
+from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -51,18 +52,21 @@ def version_of(saved: Mapping[str, Any], source: Path) -> int:
     return version
 
 
-def migrate(saved: Mapping[str, Any], source: Path) -> Settings:
+def migrate(saved: Mapping[str, Any], source: Path, header: Sequence[str] = ()) -> Settings:
     """Returns the settings that were read from `source` as today's schema has them.
 
     Absent settings get their value from `stored_defaults.yaml` and never from the schema, so a
     changed default changes no stored run. Removed settings and the version are dropped.
+
+    Args:
+        header: The comments at the top of a `config.yaml`.
 
     Raises:
         ValueError: The version is unknown, or a section does not hold settings.
     """
     version = version_of(saved, source)
     settings = {name: value for name, value in saved.items() if name != VERSION_KEY}
-    settings = _with_stored_defaults(settings)
+    settings = _with_stored_defaults({"explicit": _named_in(header)} | settings)
     _drop_removed(settings, source)
     translate_env(settings["env"])
     translate_network(settings["network"], settings["env"])
@@ -91,6 +95,17 @@ def stored_defaults() -> Mapping[str, Any]:
     text = Path(__file__).with_name("stored_defaults.yaml").read_text(encoding="utf-8")
     table: Settings = yaml.safe_load(text)
     return table
+
+
+def _named_in(header: Sequence[str]) -> list[str]:
+    """Returns the names in a run's command and in its changes, which were the only record."""
+    names = set()
+    for line in header:
+        if line.startswith("muzero-train "):
+            names.update(re.findall(r" '?[+~]*([a-z_]+(?:[./][a-z_]+)?)[\w.]*=", line))
+        elif line.startswith("from learner step "):
+            names.update(re.findall(r"[:,] ([a-z_]+\.[a-z_]+): ", line))
+    return sorted({name.replace("/", ".") for name in names} - {"run_dir", "init_from"})
 
 
 def _with_stored_defaults(settings: Settings) -> Settings:

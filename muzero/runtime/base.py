@@ -10,7 +10,7 @@ from typing import Self
 
 from muzero.checkpoint import CheckpointManager
 from muzero.config.schema import Config
-from muzero.config.store import CONFIG_FILE, history, save_changes
+from muzero.config.store import CONFIG_FILE, save_changes
 from muzero.host.interrupt import raise_if_interrupted
 from muzero.metrics import MetricsLogger, Row
 from muzero.metrics.progress import Progress
@@ -51,7 +51,7 @@ class Runtime(ABC):
         self._stop_step: int | None = None
         self._callbacks = Callbacks()
         # A runtime that Python code built may have no saved config.
-        self._commands = history(run_dir) if (run_dir / CONFIG_FILE).is_file() else None
+        self._has_saved_config = (run_dir / CONFIG_FILE).is_file()
 
     @property
     @abstractmethod
@@ -227,10 +227,10 @@ class Runtime(ABC):
         """Applies and saves the settings that follow from what self-play has refuted."""
         config = self.config
         depth = config.search.max_depth
-        if not (warnings := revise(config, self.totals, self._commands or ())):
+        if not (warnings := revise(config, self.totals)):
             return
         self.evaluations.revision = Revision.of(config)
-        if self._commands is not None:
+        if self._has_saved_config:
             save_changes(config, self.run_dir, self.learner_step)
         for warning in warnings:
             self._log(warning, logging.WARNING)

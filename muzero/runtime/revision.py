@@ -1,6 +1,5 @@
 """Withdraws the guesses of the random-policy probe that self-play has contradicted."""
 
-from collections.abc import Sequence
 from typing import NamedTuple
 
 from muzero.config.schema import Config
@@ -29,23 +28,19 @@ class Revision(NamedTuple):
         config.search.max_depth = self.max_depth
 
 
-def revise(config: Config, totals: Totals, commands: Sequence[str]) -> list[str]:
-    """Changes `config` in place, and returns a warning for each guess that it has withdrawn.
-
-    Args:
-        commands: The `history` of the run, which shows what the user has set explicitly.
-    """
+def revise(config: Config, totals: Totals) -> list[str]:
+    """Changes `config` in place, and returns a warning for each guess that it has withdrawn."""
     warnings = []
     if totals.contradictions >= MIN_CONTRADICTIONS:
         roles = saved_interface(config.env).get(NO_CHANCE)
         if roles is not None:
-            warnings.append(_allow_chance(config, roles, commands))
+            warnings.append(_allow_chance(config, roles))
     if totals.useful_loops and config.search.idle_reward is not None:
         warnings.append(_allow_loops(config))
     return warnings
 
 
-def _allow_chance(config: Config, roles: list[str], commands: Sequence[str]) -> str:
+def _allow_chance(config: Config, roles: list[str]) -> str:
     config.env.interface = with_interface(config.env, **{NO_CHANCE: None}).interface
     for role in roles:
         getattr(config, role).graph_simulations = 0
@@ -53,7 +48,7 @@ def _allow_chance(config: Config, roles: list[str], commands: Sequence[str]) -> 
     remedy = "start again with env.stochastic=true"
     if roles:  # the models that plan also allow for chance
         consequence = "From now on, the agent uses the tree search instead of fixed plans"
-    elif _has_explicit_depth(config, commands):
+    elif _has_explicit_depth(config):
         consequence = (
             "The model cannot predict that, but the search keeps the depth that you set. Resume "
             f"with search.max_depth=1, or for chance, {remedy}"
@@ -71,10 +66,10 @@ def _allow_chance(config: Config, roles: list[str], commands: Sequence[str]) -> 
     )
 
 
-def _has_explicit_depth(config: Config, commands: Sequence[str]) -> bool:
+def _has_explicit_depth(config: Config) -> bool:
     # A new run may choose the length of the unroll. The search for play cannot limit its depth.
     is_default = config.search.max_depth in (None, config.learner.num_unroll_steps)
-    is_named = any("search.max_depth" in command for command in commands)
+    is_named = "search.max_depth" in config.explicit
     return is_named or not is_default or bool(config.evaluation.play_leaves)
 
 

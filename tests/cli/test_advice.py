@@ -5,6 +5,7 @@ import re
 import shlex
 import tomllib
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import gymnasium
@@ -113,7 +114,7 @@ def test_every_setting_that_is_not_fixed_can_be_given_with_resume(tmp_path):
         and not isinstance(value, dict)
     ]
     resumed = config_from(["resume=run", *overrides], tmp_path)
-    assert len(overrides) > 100 and plain_settings(resumed) == plain_settings(saved)
+    assert len(overrides) > 100 and replace(resumed, run_dir=saved.run_dir, resume=None) == saved
 
 
 def messages() -> Iterator[tuple[str, str]]:

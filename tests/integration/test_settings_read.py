@@ -186,7 +186,7 @@ def test_every_setting_is_read_in_a_run(tmp_path: Path, monkeypatch: pytest.Monk
                 watch(section, seen)
         run_dir.mkdir()
         LocalRuntime(config, run_dir).train()
-    assert len(sections) == len(dataclasses.fields(Config)) - 4 + 1  # two kinds of environment
+    assert len(sections) == len(dataclasses.fields(Config)) - 5 + 1  # two kinds of environment
     unread = fields_of(*sections, SearchSettings) - seen
     assert unread <= ELSEWHERE, unread - ELSEWHERE
 

@@ -11,7 +11,7 @@ from gymnasium import spaces
 
 import muzero
 from mcts import Search
-from muzero.config.compose import compose
+from muzero.config.compose import Composer, compose
 from muzero.config.store import load_config
 from muzero.envs.interface import NO_CHANCE, with_interface
 from muzero.runtime.assembly.components import Builder
@@ -135,7 +135,8 @@ def test_late_chance_limits_every_search_and_resumes_exactly(settings, limits, t
 def test_only_an_explicit_depth_is_kept(command, recipe, depth):
     config = compose(["env=cartpole", *recipe, *command])
     config.env = with_interface(config.env, **{NO_CHANCE: []})
-    [warning] = revise(config, Totals(contradictions=100), [" ".join(command)])
+    config.explicit = Composer(command).explicit
+    [warning] = revise(config, Totals(contradictions=100))
     assert config.search.max_depth == depth and (WARNING in warning) == (depth == 1)
 
 

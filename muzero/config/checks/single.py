@@ -16,7 +16,7 @@ def settings(config: Any, prefix: str = "") -> Iterator[tuple[str, Any, "datacla
         value = getattr(config, field.name)
         if dataclasses.is_dataclass(value):
             yield from settings(value, f"{prefix}{field.name}.")
-        else:
+        elif field.compare:  # `explicit` only describes the others
             yield prefix + field.name, value, field
 
 

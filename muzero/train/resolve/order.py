@@ -100,7 +100,7 @@ class Resolver:
         self._explicit = Explicit(composer.overrides, command.config)
         config = recorded.fit_to_data(command, {*held, *plain.given})
         self._report(config, Choice({}, "they suit the recorded data"))
-        return _with_guesses(config, command)
+        return replace(_with_guesses(config, command), explicit=composer.explicit)
 
     def complete(self, config: Config) -> Config:
         """Returns a new run's config without unset settings, and with its task's description."""
