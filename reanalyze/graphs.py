@@ -12,21 +12,41 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from mcts import Search
 from mcts.base import BoolArray, FloatArray
 from mcts.graph import Graph, GraphSearch, run_graph
 from mcts.graph.storage import States
-from muzero.config.replay import ReanalyzeConfig
+from muzero.config.replay import ReanalyzeConfig, TargetsConfig
 from muzero.envs.seats import masked_softmax
 from muzero.planning.model import PackedModel
 from muzero.replay.imagined import Records, imagined_dtype
 from muzero.replay.storage import RootPositions
 from reanalyze.improvement import Improvement
 from reanalyze.leases import Roots
+from reanalyze.single_player import PoolRefresher
 
 MOST_RANDOM_MOVES = 4
 """Before a search. Otherwise, searches would repeat the few episodes that were solved."""
 ENOUGH = 0.75
 """Fraction of a lease after which no more searches start, since they would batch poorly."""
+
+
+class GraphRefresher(PoolRefresher):
+    """Searches graphs instead of imagining episodes, while the model is trusted.
+
+    Only `reanalyze.graph_simulations` selects it, which no automatic choice sets.
+    """
+
+    def __init__(
+        self, model: PackedModel, search: Search, config: ReanalyzeConfig, targets: TargetsConfig
+    ) -> None:
+        super().__init__(model.network, search, config, targets)
+        self._packed = model
+
+    def _imagine(self, positions: RootPositions | Roots) -> Records:
+        if self._packed.is_trusted:
+            return search_graphs(self._packed, positions, self._config)
+        return super()._imagine(positions)
 
 
 def search_graphs(

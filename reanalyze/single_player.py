@@ -1,12 +1,10 @@
-"""Reanalyze for one player: refreshed returns, imagined episodes or graph searches."""
+"""Reanalyze for one player: refreshed returns or imagined episodes."""
 
 from mcts import Search
-from muzero.config.graph import GraphConfig
 from muzero.config.replay import ReanalyzeConfig, TargetsConfig
 from muzero.inference.entity_models import EntityModel, LearnedModel
-from muzero.planning.model import PackedModel
+from muzero.replay.imagined import Records
 from muzero.replay.storage import RootPositions
-from reanalyze.graphs import search_graphs
 from reanalyze.imagine import Imagination
 from reanalyze.leases import Refreshed, Roots
 from reanalyze.returns import refresh_returns
@@ -26,8 +24,6 @@ class PoolRefresher:
         search: Search,
         config: ReanalyzeConfig,
         targets: TargetsConfig,
-        idle_reward: float | None = None,
-        graph: GraphConfig | None = None,
         *,
         has_learned_states: bool = False,
     ) -> None:
@@ -36,9 +32,6 @@ class PoolRefresher:
         self._config = config
         self._targets = targets
         self._search_of_returns = search if has_learned_states else None
-        self._packed = None
-        if config.graph_simulations and isinstance(model, LearnedModel):
-            self._packed = PackedModel(model, idle_reward, graph)
 
     def refresh(self, positions: RootPositions | Roots) -> Refreshed:
         """Returns positions with new targets."""
@@ -48,13 +41,14 @@ class PoolRefresher:
             records = refresh_returns(
                 model, positions, self._config, self._targets, self._search_of_returns
             )
-        elif self._packed is not None and self._packed.is_trusted:
-            records = search_graphs(self._packed, positions, self._config)
         else:
-            records = self.imagination.play(positions)
+            records = self._imagine(positions)
 
         trust = model.trust if isinstance(model, LearnedModel) else 1.0  # the rules are exact
         assert trust is not None
         return Refreshed(
             records["policy"], records["value"], model.version, imagined=records, trust=trust
         )
+
+    def _imagine(self, positions: RootPositions | Roots) -> Records:
+        return self.imagination.play(positions)

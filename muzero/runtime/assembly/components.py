@@ -20,7 +20,7 @@ from muzero.envs.task.conversion import ConversionCheck
 from muzero.evaluation.acting import Actor
 from muzero.evaluation.agent import Agent
 from muzero.inference.chance_rules import ChanceRulesModel
-from muzero.inference.entity_models import EntityModel
+from muzero.inference.entity_models import EntityModel, LearnedModel
 from muzero.inference.entity_rules import EntityRulesModel
 from muzero.inference.local import LocalModel, choose_search_device
 from muzero.inference.pair import ModelPair
@@ -40,7 +40,7 @@ from muzero.network.changes.scalar import ScalarNetwork
 from muzero.network.custom import with_user_layout
 from muzero.network.factory import make_network
 from muzero.network.models import num_chance_codes
-from muzero.planning.model import idle_value
+from muzero.planning.model import PackedModel, idle_value
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
 from muzero.runtime.assembly.devices import choose_device
@@ -62,6 +62,7 @@ from muzero.selfplay.interface import Games
 from muzero.selfplay.league_play import LeaguePlay
 from muzero.selfplay.searching import MoveSearcher
 from reanalyze import Refresher
+from reanalyze.graphs import GraphRefresher
 from reanalyze.single_player import PoolRefresher
 
 if TYPE_CHECKING:
@@ -348,16 +349,11 @@ class Builder:
         model = model or self.model(rows, settings.num_simulations)
         assert isinstance(model, EntityModel)
         search = self.search(size, settings)
-        idle_reward = self.config.search.idle_reward
-        return PoolRefresher(
-            model,
-            search,
-            config,
-            self.config.targets,
-            idle_reward,
-            self.config.graph,
-            has_learned_states=has_learned_states,
-        )
+        targets = self.config.targets
+        if config.graph_simulations and isinstance(model, LearnedModel):
+            packed = PackedModel(model, self.config.search.idle_reward, self.config.graph)
+            return GraphRefresher(packed, search, config, targets)
+        return PoolRefresher(model, search, config, targets, has_learned_states=has_learned_states)
 
     @property
     def _batched_roots(self) -> int:
