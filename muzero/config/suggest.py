@@ -19,6 +19,8 @@ _REPLACED = {
     "network.transition=null": "set network.transition=auto, or name a transition",
     "network.frame_differences": "set network.encoder=motion or network.encoder=conv",
     "network.relative_scales": "action values always use relative scales; leave it out",
+    "network.view_channels": "its patches lowered the scores; leave it out",
+    "selfplay.exploration": "set selfplay.held_action_rate to hold random actions",
 }
 """The advice for settings and values that no longer exist."""
 _type_hints = cache(typing.get_type_hints)  # needed again for every override

@@ -100,6 +100,8 @@ def test_only_the_flags_decide_how_booleans_and_masks_are_read(flags, dtype, leg
         ("network.encoder=null", "set network.encoder=auto"),
         ("network.transition=null", "set network.transition=auto"),
         ("network.frame_differences=true", "set network.encoder=motion"),
+        ("network.view_channels=8", "lowered the scores; leave it out"),
+        ("selfplay.exploration=0.1", "set selfplay.held_action_rate"),
         ("network.relative_scales=true", "always use relative scales"),
         ("network.global_pooling=true", "set network.encoder=grid"),
         ("env=2048 network.num_chance_codes=0", "set network.transition=latent"),
