@@ -13,6 +13,7 @@ from muzero.algorithms.seats import checks as seats
 from muzero.config.checks import layouts
 from muzero.config.checks.model import Unused
 from muzero.config.checks.problem import Problem
+from muzero.config.checks.single import value_of
 from muzero.config.schema import Config
 
 
@@ -147,17 +148,12 @@ class Algorithm:
     also_reads: Callable[[Config], tuple[str, ...]] = lambda config: ()
     """Returns the settings that it uses even where the other algorithms do not."""
 
-    @property
-    def label(self) -> str:
-        """Its name in messages."""
-        return self.name
-
     def why_not(self, feature: str) -> str | None:
         """Returns why it does not support one of the `FEATURES`; None if it does."""
         label = FEATURES[feature].label
         for features, reason in self.lacks.items():
             if feature in features:
-                return f"algorithm={self.label} does not support {label}, since {reason}"
+                return f"algorithm={self.name} does not support {label}, since {reason}"
         return None
 
     def supports(self, feature: str) -> bool:
@@ -273,7 +269,7 @@ _ROWS = (
         fit="muzero.train.resolve.fit.latent:fit",
     ),
 )
-ALGORITHMS = {each.label: each for each in _ROWS}
+ALGORITHMS = {each.name: each for each in _ROWS}
 
 
 def algorithm_of(config: Config) -> Algorithm:
@@ -301,8 +297,7 @@ def algorithm_problems(config: Config) -> Iterator[Problem]:
     found: dict[str, Problem] = {}
     for reason, settings in (*lacking.items(), *algorithm.requires.items()):
         for name, needed in settings.items() if reason else ():
-            section, _, leaf = name.partition(".")
-            if (value := getattr(getattr(config, section), leaf, None)) not in (None, needed):
+            if (value := value_of(config, name)) not in (None, needed):
                 fix = "null" if needed is None else str(needed).lower()
                 fix += f", or use {alternative}" if alternative else ""
                 found.setdefault(
@@ -318,4 +313,4 @@ def unused_by_algorithm(config: Config) -> Unused:
     yield from algorithm.unused(config)
     for other in _ROWS:
         if other.own_settings != algorithm.own_settings:
-            yield other.own_settings, f"only algorithm={other.label} uses it"
+            yield other.own_settings, f"only algorithm={other.name} uses it"

@@ -70,7 +70,7 @@ def all_settings() -> list[tuple[str, type, Any, Field[Any]]]:
 LIMITED = [setting for setting in all_settings() if range_of(setting[3])]
 CHOSEN = [setting for setting in all_settings() if choices_of(setting[3])]
 FREE_TEXT = {
-    *("interface", "factory", "target", "info_keys", "paths"),
+    *("interface", "factory", "target", "info_keys", "paths", "explicit"),
     *("kind", "name", "game", "id", "device", "address", "num_workers"),
     *("opponents", "wandb_project", "run_dir", "resume", "init_from", "folder", "player"),
 }

@@ -5,7 +5,7 @@ import shlex
 import pytest
 
 from muzero.config.algorithms import algorithm_of
-from muzero.train.resolve.command import value_of
+from muzero.config.checks.single import value_of
 from tests.train.layouts import resolved
 
 BOARD = "env=open_spiel env.game=tic_tac_toe"

@@ -3,13 +3,13 @@
 import pytest
 import torch
 
+from muzero.config.checks.single import value_of
 from muzero.runtime import hardware
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.gpus import evaluator_gpus, plan_gpus
 from muzero.runtime.hardware import Hardware, num_workers, searching_gpus
 from muzero.runtime.memory import memory_need
 from muzero.train.resolve import roles
-from muzero.train.resolve.command import value_of
 from tests.train.layouts import LAYOUTS, resolved
 from tests.typed import type_command
 

@@ -7,6 +7,7 @@ from muzero.algorithms.action_values.checks import LATENT_ONLY
 from muzero.algorithms.action_values.network import SMALLEST_UNIT
 from muzero.config.algorithms import ALGORITHMS
 from muzero.config.checks import layouts
+from muzero.config.checks.single import value_of
 from muzero.config.environments import GymConfig
 from muzero.config.presets import group_settings
 from muzero.config.replay import ReplayConfig
@@ -26,7 +27,6 @@ from muzero.train.resolve.command import (
     Settings,
     source_config,
     unset,
-    value_of,
     with_values,
 )
 from muzero.train.resolve.requirements import Requirements, defaults, features_off

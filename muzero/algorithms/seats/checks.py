@@ -68,5 +68,4 @@ def problems(config: Config) -> Iterator[Problem]:
             f"is {config.replay.capacity}, but a game with seats inserts one move of all its "
             "games at once",
             f"set it to at least {needed}, or lower selfplay.num_games",
-            others=("selfplay.num_games",),
         )

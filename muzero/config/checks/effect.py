@@ -1,12 +1,12 @@
 """Warnings about valid settings that have no effect or are probably mistakes."""
 
-import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Any
 
 from muzero.config.algorithms import algorithm_of, unused_by_algorithm
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.model import unused_by_model
+from muzero.config.checks.single import default_of, value_of
 from muzero.config.schema import Config
 from muzero.config.store import config_groups
 
@@ -57,33 +57,19 @@ _BOARD_ONLY = (
 )
 
 
-def warnings(
-    config: Config,
-    *,
-    overrides: Sequence[str] | None = None,
-    num_players: int | None = None,
-    return_bounds: tuple[float, float] | None = None,
-    max_episode_steps: int | None = None,
-    turn_order: str | None = None,
-) -> list[str]:
+def warnings(config: Config, *, overrides: Sequence[str] | None = None, **known: Any) -> list[str]:
     """Returns a warning for each changed setting without effect, and for each likely mistake.
 
     Given the command's `overrides`, settings that a built-in recipe, a preset or a resumed run
-    supplied are not reported as having no effect. The other keyword arguments describe the
-    environment, as in `check`.
+    supplied are not reported as having no effect. The other keyword arguments are `Facts`.
     """
-    facts = Facts(
-        num_players=num_players,
-        return_bounds=return_bounds,
-        max_episode_steps=max_episode_steps,
-        turn_order=turn_order,
-    )
+    facts = Facts(**known)
     idle = {
-        name: f"{name}={_value(config, name)} has no effect: {reason}"
+        name: f"{name}={value_of(config, name)} has no effect: {reason}"
         for names, reason in _unused(config, facts)
         for name in names
         if name not in algorithm_of(config).also_reads(config)
-        and _is_changed(config, name)
+        and value_of(config, name) != default_of(config, name)
         and _is_from_user(config, overrides, name)
     }
     return [*idle.values(), *_likely_mistakes(config, facts)]
@@ -184,7 +170,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         )
     for pair in _OPENINGS:
         for name, other in (pair, pair[::-1]):
-            if _value(config, name) == 0:
+            if value_of(config, name) == 0:
                 yield (other,), f"{name} is 0"
     if not config.logger.wandb:
         yield ("logger.wandb_project", "logger.wandb_mode"), "logger.wandb is false"
@@ -196,7 +182,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         # An empty evaluation.opponents is correct for one player, and the default was not
         # requested.
         yield (
-            tuple(name for name in _BOARD_ONLY if _value(config, name)),
+            tuple(name for name in _BOARD_ONLY if value_of(config, name)),
             "the environment has one player",
         )
     if facts.turn_order in ("single", "alternating") and not config.network.turn_head:
@@ -220,7 +206,11 @@ def _likely_mistakes(config: Config, facts: Facts) -> Iterator[str]:
                     f"{own} actions can be considered at the root"
                 )
     for fraction, moves in _OPENINGS:
-        if facts.num_players == 1 and _value(config, fraction) > 0 and _value(config, moves) > 0:
+        if (
+            facts.num_players == 1
+            and value_of(config, fraction) > 0
+            and value_of(config, moves) > 0
+        ):
             yield (
                 f"{fraction} and {moves} begin episodes with random actions, which is meant "
                 "for two-player games; this environment has one player"
@@ -299,23 +289,6 @@ def _stale_targets(config: Config) -> Iterator[str]:
             "positions are fresh in the end; reanalyze.positions=sampled refreshes the targets of "
             "every batch"
         )
-
-
-def _value(config: Config, name: str) -> Any:
-    section, _, leaf = name.partition(".")
-    return getattr(getattr(config, section), leaf)
-
-
-def _is_changed(config: Config, name: str) -> bool:
-    """Whether a setting differs from its default in the schema."""
-    section, _, leaf = name.partition(".")
-    part = getattr(config, section)
-    field = next((field for field in dataclasses.fields(part) if field.name == leaf), None)
-    if field is None:  # a setting of another backbone
-        return False
-    if field.default_factory is not dataclasses.MISSING:
-        return bool(getattr(part, leaf) != field.default_factory())
-    return bool(getattr(part, leaf) != field.default)
 
 
 def _is_from_user(config: Config, overrides: Sequence[str] | None, name: str) -> bool:

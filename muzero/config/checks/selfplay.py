@@ -5,16 +5,20 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 from muzero.config.checks.problem import Problem
+from muzero.config.checks.single import value_of
 from muzero.config.limits import Range
 from muzero.config.runtime import RayRuntimeConfig
-from muzero.config.schema import Config, SearchConfig, SelfPlayConfig
+from muzero.config.schema import Config, SelfPlayConfig
 
 
 def selfplay_problems(config: Config) -> Iterator[Problem]:
     """Yields each problem in the `selfplay` section."""
     selfplay = config.selfplay
+    section = "search" if selfplay.num_simulations is None else "selfplay"
+    name = f"{section}.num_simulations"
+    full = value_of(config, name)
     yield from _temperatures(selfplay)
-    yield from _progressive_simulations(selfplay, config.search)
+    yield from _progressive_simulations(selfplay, name, full)
     if selfplay.opening_fraction + selfplay.fork_fraction > 1:
         yield Problem(
             "selfplay.opening_fraction",
@@ -23,9 +27,6 @@ def selfplay_problems(config: Config) -> Iterator[Problem]:
             "lower one of them",
         )
     if 0 < selfplay.full_search_fraction < 1:
-        own = selfplay.num_simulations
-        name = "search.num_simulations" if own is None else "selfplay.num_simulations"
-        full = config.search.num_simulations if own is None else own
         if selfplay.fast_simulations is None:
             yield Problem(
                 "selfplay.full_search_fraction",
@@ -59,8 +60,8 @@ def _temperatures(config: SelfPlayConfig) -> Iterator[Problem]:
         yield Problem("selfplay.temperature_steps", f"is {steps}", "its steps must increase")
 
 
-def _progressive_simulations(config: SelfPlayConfig, search: SearchConfig) -> Iterator[Problem]:
-    """Yields the problems of the progressive simulation schedule."""
+def _progressive_simulations(config: SelfPlayConfig, name: str, final: int) -> Iterator[Problem]:
+    """Yields the problems of the progressive simulation schedule, which ends at `final`."""
     stages, steps = config.progressive_simulations, config.progressive_steps
     if len(steps) != len(stages):
         yield Problem(
@@ -76,9 +77,6 @@ def _progressive_simulations(config: SelfPlayConfig, search: SearchConfig) -> It
             f"is {stages}",
             "its numbers must increase from stage to stage",
         )
-    own = config.num_simulations
-    name = "search.num_simulations" if own is None else "selfplay.num_simulations"
-    final = search.num_simulations if own is None else own
     if stages and max(stages) >= final:
         yield Problem(
             "selfplay.progressive_simulations",

@@ -20,6 +20,18 @@ def settings(config: Any, prefix: str = "") -> Iterator[tuple[str, Any, "datacla
             yield prefix + field.name, value, field
 
 
+def value_of(config: Config, name: str) -> Any:
+    """Returns a setting such as `env.id`, or None if the section has no such setting."""
+    section, _, leaf = name.partition(".")
+    return getattr(getattr(config, section), leaf, None)
+
+
+def default_of(config: Config, name: str) -> Any:
+    """Like `value_of`, for the schema's default."""
+    section, _, leaf = name.partition(".")
+    return getattr(type(getattr(config, section))(), leaf, None)
+
+
 def single_problems(config: Config) -> Iterator[Problem]:
     """Yields each setting that has an invalid value."""
     for section, kinds in VARIANTS.items():

@@ -8,6 +8,7 @@ from pkgutil import resolve_name
 from typing import NamedTuple
 
 from muzero.config.algorithms import ALGORITHMS, algorithm_of
+from muzero.config.checks.single import default_of, value_of
 from muzero.config.presets import group_settings
 from muzero.config.schema import Config
 from muzero.config.store import config_dir
@@ -17,7 +18,7 @@ from muzero.envs.registry import has_two_players, make_spec, why_seats
 from muzero.envs.task.detection import layout_advice, why_no_layout
 from muzero.layouts.base import Unsuitable
 from muzero.network.custom import is_layout
-from muzero.train.resolve.command import Choice, Command, as_text, value_of
+from muzero.train.resolve.command import Choice, Command, as_text
 from muzero.train.resolve.recorded import source_runs
 from muzero.train.resolve.requirements import why_unmet
 
@@ -201,10 +202,10 @@ def _with_defaults_for_conflicts(command: Command, algorithm: str) -> Command:
     config = command.config
     conflicts = problems(config)
     for name in group_settings("algorithm", algorithm) | command.chosen:
-        section, _, leaf = name.partition(".")
-        if not (conflicts and leaf) or section in ("env", "network") or name in command.stated:
+        is_tunable = "." in name and not name.startswith(("env.", "network."))
+        if not (conflicts and is_tunable) or name in command.stated:
             continue
-        default = getattr(type(getattr(config, section))(), leaf, None)
+        default = default_of(config, name)
         if solved := [each for each in conflicts if each.allows_default(name, default)]:
             command = command.choose({name: default}, f"otherwise {solved[0].statement}")
             conflicts = [each for each in conflicts if each not in solved]

@@ -6,7 +6,8 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from muzero.config.checks import single
+from muzero.config.checks.single import settings as all_settings
+from muzero.config.checks.single import value_of
 from muzero.config.compose import Composer, Settings
 from muzero.config.couplings import COUPLINGS
 from muzero.config.presets import group_settings
@@ -226,12 +227,6 @@ class Command:
         return command
 
 
-def value_of(config: Config, name: str) -> Any:
-    """Returns a setting such as `env.id`, or None if the section has no such setting."""
-    section, _, leaf = name.partition(".")
-    return getattr(getattr(config, section), leaf, None)
-
-
 def with_values(config: Config, settings: Settings) -> Config:
     """Returns a copy of `config` with the settings."""
     for name, value in settings.items():
@@ -243,7 +238,7 @@ def with_values(config: Config, settings: Settings) -> Config:
 
 def unset(config: Config, settings: Settings) -> Settings:
     """Returns those of the settings that exist in `config`, and are null there."""
-    nulls = {name for name, value, _ in single.settings(config) if value is None}
+    nulls = {name for name, value, _ in all_settings(config) if value is None}
     return {name: value for name, value in settings.items() if name in nulls}
 
 

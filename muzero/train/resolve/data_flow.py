@@ -2,11 +2,12 @@
 
 import math
 
+from muzero.config.checks.single import value_of
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.replay.storage import bytes_per_row
 from muzero.runtime.hardware import hardware_of, num_workers, searching_gpus
-from muzero.train.resolve.command import Command, Settings, value_of
+from muzero.train.resolve.command import Command, Settings
 from muzero.train.resolve.sizes import CAPACITY, size_level
 
 WINDOW_PER_FLIGHT = 5

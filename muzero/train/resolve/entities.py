@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from muzero.config.checks.layouts import latent_dynamics_problems
+from muzero.config.checks.single import value_of
 from muzero.config.couplings import COUPLINGS
 from muzero.config.presets import block
 from muzero.config.replay import PROBE_FRACTION
@@ -20,7 +21,7 @@ from muzero.network.custom import is_layout, layout_class, with_user_layout
 from muzero.network.factory import make_network
 from muzero.runtime.assembly.networks import network_spec
 from muzero.train.resolve.budget import MUZERO_EFFORT, fit_muzero_budget, reanalyze_share
-from muzero.train.resolve.command import Command, Settings, source_config, value_of
+from muzero.train.resolve.command import Command, Settings, source_config
 from muzero.train.resolve.data_flow import fit_data_flow
 from muzero.train.resolve.observations import atari_episodes, capacity_limit
 from muzero.train.resolve.puzzles import fit_graph_search

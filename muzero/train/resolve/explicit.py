@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from muzero.config.algorithms import ALGORITHMS, algorithm_of
+from muzero.config.checks.single import value_of
 from muzero.config.presets import file_content, group_settings
 from muzero.config.schema import Config
 from muzero.config.store import config_dir, config_groups
@@ -14,7 +15,6 @@ from muzero.train.resolve.command import (
     Settings,
     as_text,
     given_settings,
-    value_of,
 )
 
 _PRESETS = ("experiment", "data_efficient", "env")

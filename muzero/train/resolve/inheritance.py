@@ -2,10 +2,11 @@
 
 import logging
 from contextlib import closing
-from dataclasses import fields, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from muzero.config.checks.single import default_of, value_of
 from muzero.config.environments import AtariConfig, GymConfig
 from muzero.config.schema import Config
 from muzero.config.store import CONFIG_FILE, load_config
@@ -22,7 +23,7 @@ from muzero.envs.registry import describe_env, make_spec
 from muzero.envs.seats import STANDARDIZES, standardizes
 from muzero.envs.task.description import TaskDescription
 from muzero.storage.runs import run_folder
-from muzero.train.resolve.command import Command, as_overrides, as_text, given_settings, value_of
+from muzero.train.resolve.command import Command, as_overrides, as_text, given_settings
 
 logger = logging.getLogger(__name__)
 
@@ -168,7 +169,9 @@ def _settings_to_take(source: Config, config: Config, given: set[str]) -> dict[s
     ):
         skipped.add("env.previous_action")
     if "experiment" in given:
-        skipped.update(key for key in settings if not _is_default(config, key))
+        skipped.update(
+            key for key in settings if value_of(config, key) not in (None, default_of(config, key))
+        )
     settings |= {
         key: value_of(source, key) for key in _PROBED_SETTINGS if value_of(config, key) is None
     }
@@ -246,9 +249,3 @@ def _return_bounds(config: Config) -> tuple[float, float] | None:
         return None
     scale = env.reward_scale or 1.0
     return min(env.return_bounds) * scale, max(env.return_bounds) * scale
-
-
-def _is_default(config: Config, key: str) -> bool:
-    section, _, name = key.partition(".")
-    defaults = {each.name: each.default for each in fields(getattr(config, section))}
-    return value_of(config, key) in (None, defaults[name])

@@ -3,11 +3,11 @@
 import re
 from collections.abc import Mapping
 
+from muzero.config.checks.single import value_of
 from muzero.config.compose import compose_unchecked
 from muzero.config.dependent import SUPPORTS
 from muzero.config.schema import Config
 from muzero.config.store import config_groups
-from muzero.train.resolve.command import value_of
 
 _FITTED = (
     "env.reward_scale",

@@ -1,15 +1,16 @@
 """What each model requires of a command. The algorithm is chosen from it before any is fitted."""
 
 from collections.abc import Mapping
-from dataclasses import MISSING, fields
+from dataclasses import fields
 from typing import NamedTuple
 
 from muzero.config.algorithms import ALGORITHMS, FEATURES
 from muzero.config.checks import layouts
+from muzero.config.checks.single import default_of, value_of
 from muzero.config.networks import FRAMES_SETTINGS
 from muzero.config.schema import NETWORKS
 from muzero.layouts.base import BaseLayout, Layout, TrackedLayout
-from muzero.train.resolve.command import Command, as_text, given_settings, value_of
+from muzero.train.resolve.command import Command, as_text, given_settings
 
 Supported = Mapping[str, tuple[object, ...]]
 """The supported values by setting or group. Null, which asks for a choice, is always supported."""
@@ -147,7 +148,5 @@ def _is_supported(command: Command, name: str, supported: Supported) -> bool:
         return command.given[name] in supported[name]
     if (value := value_of(command.composed, name)) is None:
         return True
-    section, _, leaf = name.partition(".")
-    field = getattr(command.composed, section).__dataclass_fields__[leaf]
-    default = field.default_factory() if field.default is MISSING else field.default
+    default = default_of(command.composed, name)
     return value in [default if each is DEFAULT else each for each in supported[name]]

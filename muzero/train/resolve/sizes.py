@@ -9,9 +9,10 @@ batches of thousands after 5,000 (Pgx).
 import math
 from typing import NamedTuple
 
+from muzero.config.checks.single import value_of
 from muzero.config.schema import Config
 from muzero.runtime.hardware import Power, core_minutes, hardware_of, searching_gpus
-from muzero.train.resolve.command import Command, Settings, value_of
+from muzero.train.resolve.command import Command, Settings
 
 BASE_MINUTES = 16.0
 """Level `n` begins at `4 ** n` times this many core minutes."""
