@@ -252,6 +252,7 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     from muzero.runtime.players import (
         acting_weights,
         agent_player,
+        follow_checkpoint,
         load_config_for_inference,
         open_checkpoint,
     )
@@ -268,12 +269,15 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     sample_chance(state, np.random.default_rng(0))
     if state.is_terminal():
         raise ValueError("moves: the game is over after these moves, so there is nothing to search")
-    builder = Builder.of(load_config_for_inference(run_dir))
+    config = load_config_for_inference(run_dir)
+    checkpoint = open_checkpoint(run_dir, arguments.step)
+    follow_checkpoint(config, checkpoint)
+    builder = Builder.of(config)
     builder.algorithm.require("search", "A search tree")
     agent = builder.agent(1, arguments.simulations)
     if agent.settings is None:
         raise ValueError("simulations=0 makes no tree; give at least 1")
-    agent.model.load(*acting_weights(open_checkpoint(run_dir, arguments.step), builder))
+    agent.model.load(*acting_weights(checkpoint, builder))
     player = agent_player(builder, agent)
     actor = builder.analysing_actor(agent.model, agent.settings.num_simulations)
     decision = actor.decide(player.observations([state]), player.legal([state]), [state])

@@ -93,7 +93,12 @@ def _play(arguments: PlayArguments, overrides: list[str], engine_output: TextIO 
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.assembly.devices import configure_torch
     from muzero.runtime.fit import check_fit
-    from muzero.runtime.players import load_config_for_inference, open_checkpoint, selects_best
+    from muzero.runtime.players import (
+        follow_checkpoint,
+        load_config_for_inference,
+        open_checkpoint,
+        selects_best,
+    )
 
     check_checkpoint(arguments.checkpoint, arguments.step)
     if arguments.seconds is not None and arguments.simulations is not None:
@@ -109,9 +114,10 @@ def _play(arguments: PlayArguments, overrides: list[str], engine_output: TextIO 
     run_dir = run_folder(arguments.run)
     config = load_config_for_inference(run_dir, overrides)
     check_for_playing(config)
-    builder = Builder.of(config)
     best = selects_best(run_dir, arguments.checkpoint, arguments.step)
     checkpoint = open_checkpoint(run_dir, arguments.step, best=best)
+    follow_checkpoint(config, checkpoint)
+    builder = Builder.of(config)
     check_fit(checkpoint, builder)
     builder.algorithm.make("play", builder, checkpoint, run_dir, arguments, engine_output)
 
@@ -124,6 +130,7 @@ def play_with_search(
     engine_output: TextIO | None,
 ) -> None:
     """Plays against an agent that searches, or watches it."""
+    from muzero.config.dynamics import searched_note
     from muzero.config.schema import OpenSpielConfig
     from muzero.play.analyst import Analyst, RunCheckpoints, is_playable
     from muzero.play.episode import Episode
@@ -145,7 +152,8 @@ def play_with_search(
     effort = (
         f"{simulations} simulations" if arguments.seconds is None else f"{arguments.seconds:g} s"
     )
-    summary = f"{config.env.name}, learner step {step}, {effort} per move; run {run_dir}"
+    effort += f" per move{searched_note(config.search)}"
+    summary = f"{config.env.name}, learner step {step}, {effort}; run {run_dir}"
     if engine_output is not None:
         _serve_gtp(analyst, step, simulations, arguments, engine_output, summary)
         return

@@ -50,12 +50,21 @@ class SearchConfig:
     [environment itself](own_problem.md#search-with-the-rules), as in AlphaZero; for OpenSpiel games
     and for Gymnasium environments that can be copied).
     """
+    switches_dynamics: bool = False
+    """In a two-player game: search the rules [until the learned model is
+    accurate](games.md#the-rules-or-the-learned-model), and again if it gets worse. `dynamics` then
+    says what is searched now. A new run sets it unless the command sets `dynamics`.
+    """
     num_chance_samples: int = limited(8, Range(1, 1024))
     """With `dynamics=rules` and chance events: number of next states that estimate the value of an
     action, unless `env.afterstates` is set.
     """
     max_depth: int | None = limited(None, AT_LEAST_1)
     """Maximum depth of the tree, in edges; null means no limit."""
+    max_learned_depth: int | None = limited(None, AT_LEAST_1)
+    """With `switches_dynamics`: `max_depth` is this while the learned model is searched, and null
+    with the rules. null leaves `max_depth` as it is.
+    """
     chance_value: str = one_of("mean", "expected", default="expected")
     """Value of a chance node: `expected` weights each outcome by its probability; `mean` averages
     over the visits, as in the paper, which is noisier with few simulations.
@@ -216,6 +225,10 @@ class SelfPlayConfig:
     familiar_count: int | None = limited(None, Range(1, 255))
     """With `graph_simulations`: once every nearby action has been played this often in its local
     pattern, exploration heads for unvisited states instead. With null, it only seeks rare patterns.
+    """
+    model_check_fraction: float = limited(0.0, FRACTION)
+    """In a two-player game: the network evaluations per simulation that [measure the learned
+    model](metrics.md#the-learned-model) on new positions. 0 disables that; a new run chooses 0.15.
     """
     allow_misreading: bool = False
     """Continue with a warning if a grid or a board reads a cell's value as another one, because

@@ -20,6 +20,7 @@ from omegaconf.errors import OmegaConfBaseException, ValidationError
 from muzero.config.checks.single import settings as all_values
 from muzero.config.differences import NOT_SAVED, differences
 from muzero.config.downloaded import check_literal, is_downloaded, restrict
+from muzero.config.dynamics import keep_explicit
 from muzero.config.new_run import new_run_command
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.sources import cloned, maximize_in_optuna, read_yaml, register_sources
@@ -244,7 +245,9 @@ def load_config(
     for override in overrides:
         _apply(merged, override, run, overrides, free)
     config = to_config(merged)
-    config.explicit = sorted({*config.explicit, *explicit_names(map(parse_override, overrides))})
+    names = explicit_names(map(parse_override, overrides))
+    config.explicit = sorted({*config.explicit, *names})
+    keep_explicit(config, names)
     # Set last, so that `${...}` in a path is not interpolated.
     config.run_dir = config.run_dir or str(run)
     return config

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from muzero.config.algorithms import algorithm_problems
 from muzero.config.checks import layouts
 from muzero.config.checks.data import data_problems
+from muzero.config.checks.dynamics import switching_problems
 from muzero.config.checks.evaluation import evaluation_problems, gatekeeping_problems
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import learning_problems
@@ -222,6 +223,7 @@ def _search(config: Config, facts: Facts) -> Iterator[Problem]:
                 "not supported: the replay buffer stores observations, not simulator states",
                 "set fresh_fraction to 0, or dynamics to learned",
             )
+    yield from switching_problems(config)
     if search.value_min >= search.value_max:
         yield Problem(
             "search.value_min",

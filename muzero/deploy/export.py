@@ -8,12 +8,13 @@ from pathlib import Path
 
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.downloaded import MARKER, is_downloaded
-from muzero.config.store import CONFIG_FILE
+from muzero.config.store import CONFIG_FILE, load_config, save_changes
 from muzero.host.durable import replace_file
 from muzero.report.agent_card import CARD, make_card
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import (
     acting_weights,
+    follow_checkpoint,
     load_config_for_inference,
     open_checkpoint,
     selects_best,
@@ -83,7 +84,9 @@ def export_agent(
     if format == "onnx":
         from muzero.deploy.onnx import onnx_files
 
-        builder = Builder.of(load_config_for_inference(source, [*overrides, "runtime.device=cpu"]))
+        config = load_config_for_inference(source, [*overrides, "runtime.device=cpu"])
+        follow_checkpoint(config, saved)
+        builder = Builder.of(config)
         files = onnx_files(builder, *acting_weights(saved, builder))
         with _new_folder(folder):
             for name, content in files.items():
@@ -100,6 +103,10 @@ def export_agent(
         # Written last, because it makes the directory a run. Its header says how to retrain the
         # agent.
         replace_file(folder / CONFIG_FILE, (source / CONFIG_FILE).read_bytes())
+        config = load_config(source)
+        if config.search.switches_dynamics:  # the run may have switched since these weights
+            follow_checkpoint(config, saved, trains=True)
+            save_changes(config, folder, saved.step)
         acting_weights(open_checkpoint(folder))  # compares the written files with their digests
     return Export(folder, saved.step, source)
 

@@ -10,6 +10,7 @@ import numpy as np
 from torch import Tensor
 
 from muzero.config.algorithms import algorithm_of
+from muzero.config.dynamics import use_dynamics
 from muzero.config.store import load_config
 from muzero.diagnosis.action_values import action_values
 from muzero.diagnosis.chance import chance_statistics
@@ -61,6 +62,8 @@ def diagnose(
     config = load_config(run_dir)
     if reason := algorithm_of(config).why_not("diagnosis"):
         raise ValueError(f"{reason}; muzero-evaluate measures its policy")
+    if config.search.switches_dynamics:  # it has trained its model, whatever it searches
+        use_dynamics(config.search, "learned")
     config.runtime.device = "cpu"
     config.evaluation = replace(
         config.evaluation,

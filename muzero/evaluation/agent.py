@@ -3,6 +3,7 @@
 Shapes: `B` positions, `A` actions, `*O` shape of an observation.
 """
 
+import logging
 import math
 import time
 from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -44,6 +45,8 @@ __all__ = [
     "Positions",
     "Translator",
 ]
+
+logger = logging.getLogger(__name__)
 
 
 class BatchedAgent(Protocol):
@@ -124,6 +127,9 @@ class Agent:
             idle_reward=idle_reward,
             check_observation=check_observation,
         )
+        self.stateless_actor: Actor | None = None
+        """Chooses instead of `actor` if that searches the rules, and a position has no state."""
+        self._has_advised = False
         self.model = model
         self.settings = settings
         self.batch_size = batch_size
@@ -205,7 +211,7 @@ class Agent:
             info: The accompanying `info`, which may hold the action mask and the player to move.
             previous_action: For `env.previous_action`, the action that led here, if it was not the
                 one that this method last returned.
-            env: For `search.dynamics=rules`, the Gymnasium environment that returned the
+            env: For a search with the rules, the Gymnasium environment that returned the
                 observation, unless it is from `make_env`. The search steps copies of it.
             seconds: The time to search for. In the search for play, it replaces the number
                 of simulations, up to 10,000. Other searches also end at their usual number.
@@ -235,9 +241,10 @@ class Agent:
             raise ValueError("there is no legal action here: the episode is over")
         observation = self.frames.see(seen.observation[0])
         (memory,) = self._recall([None])
+        actor = self._actor_for(seen.states)
         if seconds is not None:
-            deadline += self.actor.warm_up(observation, legal, seen.states)
-        decision = self.actor.decide(
+            deadline += actor.warm_up(observation, legal, seen.states)
+        decision = actor.decide(
             observation,
             legal,
             seen.states,
@@ -246,9 +253,9 @@ class Agent:
             single=None if seconds is None else Single(seen.line, MAX_SIMULATIONS),
         )
         if decision.searched is None:
-            choice = planned_choice(self.actor, self.translator, memory.plan.moves, legal[0])
+            choice = planned_choice(actor, self.translator, memory.plan.moves, legal[0])
         else:
-            choice = searched_choice(self.actor, self.translator, decision, seen, self._actions)
+            choice = searched_choice(actor, self.translator, decision, seen, self._actions)
         decision.record([memory])
         self._previous_action = deepcopy(choice.action)  # the caller may modify an array
         return choice
@@ -402,9 +409,21 @@ class Agent:
         if memories is None and self.translator and self.actor.follows_plans:
             # The tree search would not solve a puzzle, so each position gets a new plan.
             memories = [Memory() for _ in legal]
-        decision = self.actor.decide(observation, legal, states, memories)
+        decision = self._actor_for(states).decide(observation, legal, states, memories)
         decision.record(memories)
         return decision.actions, decision.values
+
+    def _actor_for(self, states: Sequence[State] | None) -> Actor:
+        if states is not None or self.stateless_actor is None:
+            return self.actor
+        if not self._has_advised:
+            self._has_advised = True
+            logger.warning(
+                "This agent plays without a search, because its learned model is not accurate and "
+                "it was given no state of the game. It is stronger with agent.choose(observation, "
+                "info, env=env), or with states= in agent.act."
+            )
+        return self.stateless_actor
 
     def _recall(self, episodes: Sequence[Hashable]) -> list[Memory]:
         """Returns the episodes' memories, and forgets the longest idle beyond `MOST_EPISODES`."""

@@ -112,19 +112,23 @@ class LocalModel(NetworkModel):
             device=self.device,
         )
 
-    @explain_out_of_memory(SEARCH_ADVICE)
     def single_tree(self, num_nodes: int) -> "LocalModel":
         """Return a model with one tree of its own, and up to `batch_size` of its edges per call.
 
         It shares this model's weights, also after `load`.
         """
-        single = copy(self)
+        return self.with_trees(1, num_nodes)
+
+    @explain_out_of_memory(SEARCH_ADVICE)
+    def with_trees(self, num_trees: int, num_nodes: int) -> "LocalModel":
+        """Return a model with up to `batch_size` trees of its own, which shares these weights."""
+        other = copy(self)
         if isinstance(self.evaluator, GraphEvaluator):
-            single.evaluator = self.evaluator.for_another_slab()
-        single.num_nodes = num_nodes
-        single.slab = single._new_slab(1)
-        single._first_node = self._first_node[:1]
-        return single
+            other.evaluator = self.evaluator.for_another_slab()
+        other.num_nodes = num_nodes
+        other.slab = other._new_slab(num_trees)
+        other._first_node = np.arange(num_trees, dtype=np.int64) * num_nodes
+        return other
 
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
         """Load a training network's state dict and record its version."""

@@ -139,6 +139,8 @@ search:
   kind: gumbel
   num_simulations: 32
   dynamics: learned
+  switches_dynamics: false
+  max_learned_depth: null
   num_chance_samples: 8
   max_depth: null
   chance_value: expected
@@ -200,6 +202,7 @@ selfplay:
   held_action_rate: 0.0
   graph_simulations: 0
   familiar_count: null
+  model_check_fraction: 0.0
   allow_misreading: true
   segment_length: 200
   weights_interval: 1

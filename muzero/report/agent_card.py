@@ -17,6 +17,7 @@ from muzero.config.schema import Config
 from muzero.config.store import history, load_config, plain_settings
 from muzero.envs.named_objects import is_anonymous
 from muzero.metrics.file import Row, iterate_rows
+from muzero.report.dynamics import changes_of, described_use
 from muzero.report.results import result_tables
 
 CARD = "README.md"
@@ -61,6 +62,7 @@ def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
             "agent.choose(observation, info)",
             "```",
             "",
+            *_dynamics(run_dir, learner_step),
             *_requirements(config),
             "## Strength",
             "",
@@ -81,6 +83,21 @@ def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
 _NOT_EVALUATED = """\
 No evaluation of these weights was recorded. To evaluate them, run \
 `muzero-evaluate run=DIRECTORY`."""
+
+
+def _dynamics(run_dir: Path, learner_step: int) -> Iterator[str]:
+    """Yields a section on what the search has used, for a run that may switch."""
+    if not (changes := changes_of(run_dir, learner_step)):
+        return
+    yield from ("## The rules and the learned model", "", described_use(changes, learner_step), "")
+    yield from (*(f"- {change}" for change in changes), "")
+    if changes[-1].dynamics == "rules":
+        yield (
+            "The agent searches the rules if it gets the state of the game, as in "
+            "`agent.choose(observation, info, env=env)`. Otherwise it plays its policy, which is "
+            "weaker."
+        )
+        yield ""
 
 
 def _requirements(config: Config) -> Iterator[str]:

@@ -10,6 +10,7 @@ from muzero.metrics.table import MetricsTable
 from muzero.report.charts import COLOURS, Line, Numbers, chart
 from muzero.report.ratings import Ratings
 from muzero.report.trend import Z
+from muzero.selfplay.model_errors import ErrorRates
 
 LEARNER_STEP, SECONDS = "learner_step", "time/elapsed_seconds"
 X_LABELS = {LEARNER_STEP: "learner steps", SECONDS: "minutes"}
@@ -36,7 +37,7 @@ class Curve:
 
 def curves(table: MetricsTable, x: str = LEARNER_STEP, random: float | None = None) -> list[Curve]:
     """Return a run's curves over learner steps or elapsed minutes, next to random play's score."""
-    found = [*_evaluations(table, x), *_selfplay(table, x), *_losses(table, x)]
+    found = [*_evaluations(table, x), *_selfplay(table, x), *_losses(table, x), *_model(table, x)]
     end = max((each.line.x.max(initial=0.0) for each in found if each.chart == SCORE), default=0.0)
     if random is not None and end > 0.0:
         level = Line(
@@ -98,6 +99,13 @@ def _losses(table: MetricsTable, x: str) -> Iterator[Curve]:
     for metric in table:
         if found := _LOSS.fullmatch(metric):
             yield Curve("Losses", line_of(table, metric, x, found[2] or "weighted total"))
+
+
+def _model(table: MetricsTable, x: str) -> Iterator[Curve]:
+    for name in (*ErrorRates._fields, "is_searched"):
+        if f"model/{name}" in table:
+            line = line_of(table, f"model/{name}", x, name.replace("_", " "))
+            yield Curve("Errors of the learned model on new positions", line)
 
 
 def draw(drawn: Iterable[Curve], x: str = LEARNER_STEP) -> list[str]:

@@ -198,6 +198,7 @@ def _wrong_model(config: Config, table: MetricsTable) -> str | None:
     """Returns advice if the model has not learned the moves of a game without chance."""
     exact = table.measured("learner/exact_frames")[1][-MIN_RECORDS:]
     searches_it = config.search.dynamics == "learned" and config.search.max_depth != 1
+    searches_it &= not config.search.switches_dynamics  # it would have left such a model
     if not searches_it or len(exact) < MIN_RECORDS or exact.mean() >= LEAST_EXACT:
         return None
     return (

@@ -9,6 +9,7 @@ import numpy as np
 
 from muzero.metrics.file import Row
 from muzero.metrics.table import MetricsTable
+from muzero.report.dynamics import Change
 from muzero.report.results import result_tables
 from muzero.report.settings import Settings
 
@@ -82,6 +83,12 @@ def results(newest: Row) -> str:
     if "against" in tables[0].header:
         notes.append("95 % intervals in brackets")
     return f"{shown}<p class=faint>{', '.join(notes)}.</p>"
+
+
+def changes(found: Sequence[Change]) -> str:
+    """Returns the changes between the rules and the learned model, with their measurements."""
+    items = "".join(f"<li>{escape(str(change))}</li>" for change in found)
+    return items and f"<ul>{items}</ul>"
 
 
 def times(columns: MetricsTable) -> str:

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from muzero.config.schema import Config
 from muzero.host.literal import command_line
 from muzero.metrics.table import MetricsTable
+from muzero.report.dynamics import model_verdict
 from muzero.report.findings import (
     MORE_EVALUATIONS,
     Findings,
@@ -41,6 +42,13 @@ def verdict(
     Args:
         run_dir: Names the run in the suggested commands.
     """
+    model = model_verdict(config, table, Path(run_dir))
+    return " ".join(filter(None, (_on_scores(config, table, comparison, run_dir), model)))
+
+
+def _on_scores(
+    config: Config, table: MetricsTable, comparison: Comparison | None, run_dir: Path | str
+) -> str:
     evaluate = command_line("muzero-evaluate", run=run_dir)
     if (found := findings(config, table)) is None:
         return f"The run has no scores, since it was not evaluated. Run `{evaluate}`."

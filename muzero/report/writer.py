@@ -11,6 +11,7 @@ from muzero.report import sections
 from muzero.report.curves import LEARNER_STEP, SECONDS, curves, draw
 from muzero.report.diagnosis import diagnosis_html
 from muzero.report.document import document, learning_curves
+from muzero.report.dynamics import changes_of
 from muzero.report.findings import random_score
 from muzero.report.games import games_of
 from muzero.report.history import History
@@ -88,6 +89,7 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
     said = escape(verdict(config, table, run_dir=name)) if config else ""
     random = random_score(config) if config else None
     level = random.mean if random else None
+    changes = changes_of(run_dir, int(newest.get("learner_step") or 0))
     body = [
         f"<p class=faint>{escape(str(name))}</p>",
         sections.section(
@@ -98,7 +100,7 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
         sections.section("Verdict", said and f"<p>{said}</p>"),
         learning_curves({x: draw(curves(table, x, level), x) for x in (LEARNER_STEP, SECONDS)}),
         sections.section("Game viewer", _STEPPER) if games else "",
-        sections.section("The learned model", diagnosis_html(run_dir)),
+        sections.section("The learned model", sections.changes(changes) + diagnosis_html(run_dir)),
         sections.section("League", sections.table(HEADER, league_of(run_dir, config))),
         sections.section("Where the time went", sections.times(table)),
         sections.section("Settings", sections.settings(settings)),

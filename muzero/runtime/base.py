@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Self
 
 from muzero.checkpoint import CheckpointManager
+from muzero.config.dynamics import use_dynamics
 from muzero.config.schema import Config
 from muzero.config.store import CONFIG_FILE, save_changes
 from muzero.host.interrupt import raise_if_interrupted
@@ -18,6 +19,7 @@ from muzero.report.history import History
 from muzero.report.verdict import verdict
 from muzero.runtime.callbacks import Callbacks
 from muzero.runtime.intervals import Intervals, is_overdue
+from muzero.runtime.model_judge import ModelJudge
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.run_off import run_off
 from muzero.runtime.periodic_evaluation.worker import Evaluation
@@ -46,6 +48,7 @@ class Runtime(ABC):
             config.runtime.checkpoint_keep_interval,
         )
         self.metrics = MetricsLogger(run_dir, config.logger)
+        self.model_judge = ModelJudge(config, run_dir, self.metrics)
         self._intervals = Intervals(config)
         self._progress: Progress | None = None
         self._stop_step: int | None = None
@@ -106,11 +109,13 @@ class Runtime(ABC):
         return self.evaluations.newest
 
     def _loop(self, progress: Progress, stop: GracefulStop) -> None:
+        self.model_judge.begin(self.learner_step)
         self._begin()
         while self._is_learning and not stop.requested:
             before = self.learner_step
             self._advance()
             self._revise_guesses()
+            self._judge_model()
             self._update_intervals(before)
             progress.seconds_left = self._seconds_left
             if self.learner_step > before:
@@ -221,7 +226,7 @@ class Runtime(ABC):
 
     @abstractmethod
     def _rebuild_searches(self) -> None:
-        """Makes self-play, reanalyze and gatekeeping use the revised `search.max_depth`."""
+        """Makes self-play, reanalyze and gatekeeping use the revised depth and dynamics."""
 
     def _revise_guesses(self) -> None:
         """Applies and saves the settings that follow from what self-play has refuted."""
@@ -229,13 +234,25 @@ class Runtime(ABC):
         depth = config.search.max_depth
         if not (warnings := revise(config, self.totals)):
             return
-        self.evaluations.revision = Revision.of(config)
-        if self._has_saved_config:
-            save_changes(config, self.run_dir, self.learner_step)
+        self._save_revision()
         for warning in warnings:
             self._log(warning, logging.WARNING)
         if config.search.max_depth != depth:
             self._rebuild_searches()
+
+    def _judge_model(self) -> None:
+        """Switches between the rules and the learned model if the measurements call for that."""
+        if change := self.model_judge.update(self.totals, self.learner_step):
+            use_dynamics(self.config.search, change.dynamics)
+            self._save_revision()
+            self._log(str(change))
+            self._rebuild_searches()
+        self.model_judge.note_use(self.learner_step)
+
+    def _save_revision(self) -> None:
+        self.evaluations.revision = Revision.of(self.config)
+        if self._has_saved_config:
+            save_changes(self.config, self.run_dir, self.learner_step)
 
     def _crossed(self, interval: int, before: int) -> bool:
         """Whether a multiple of `interval` was passed since step `before`; False if it is 0."""

@@ -142,6 +142,7 @@ class LocalRuntime(Runtime):
             candidates=self.candidates,
             weights=self.weights,
             evaluations=self.evaluations,
+            model_judge=self.model_judge,
             metrics=self.metrics,
         )
         self.reporter: Reporter = Reporter(self._components, self.timer)

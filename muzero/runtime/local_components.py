@@ -8,6 +8,7 @@ from muzero.metrics import MetricsLogger
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
 from muzero.runtime.collection import LocalCollector, ProcessCollector
+from muzero.runtime.model_judge import ModelJudge
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidates
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.replicas import Replicas
@@ -33,4 +34,5 @@ class LocalComponents:
     weights: WeightStore
     """The weights that self-play uses."""
     evaluations: Evaluations
+    model_judge: ModelJudge
     metrics: MetricsLogger

@@ -7,6 +7,7 @@ from pathlib import Path
 from torch import Tensor
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
+from muzero.config.dynamics import use_dynamics
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.config.store import load_config
@@ -69,6 +70,15 @@ def _sets_search(override: str) -> bool:
         ("search", "evaluation.num_simulations", "evaluation.stop_early")
     )
     return is_of_search and name.removeprefix("search.") not in _MODEL_SETTINGS
+
+
+def follow_checkpoint(config: Config, checkpoint: Checkpoint, *, trains: bool = False) -> None:
+    """Selects in place the dynamics that a run that switches was searching at this checkpoint."""
+    search = config.search
+    if search.switches_dynamics and "config" in checkpoint.parts:  # an export's config has them
+        use_dynamics(search, checkpoint.json("config")["search"]["dynamics"])
+    if search.dynamics == "learned" and not trains:
+        search.switches_dynamics = False  # so the agent needs no copies
 
 
 def selects_best(run_dir: Path, checkpoint: str, step: int | None) -> bool:
@@ -174,9 +184,10 @@ def load_agent(
     if overrides:
         check_for_playing(config)
     config.runtime.device = device
-    builder = Builder.of(config)
     is_best = selects_best(folder, checkpoint, step)
     saved = open_checkpoint(folder, step, best=is_best)
+    follow_checkpoint(config, saved)
+    builder = Builder.of(config)
     agent = make_agent(builder, *acting_weights(saved, builder), batch_size, num_simulations)
     if config.network.is_scalar:
         agent.best_episode = best_episode(open_checkpoint(folder) if is_best else saved)
@@ -234,8 +245,10 @@ def agent_player(builder: Builder, agent: Agent) -> AgentPlayer:
 
 def load_player(run_dir: Path) -> AgentPlayer:
     """Loads a run's agent as a player of its game."""
-    builder = Builder.of(load_config_for_inference(run_dir))
+    config = load_config_for_inference(run_dir)
     saved = open_checkpoint(run_dir, best=selects_best(run_dir, "auto", None))
+    follow_checkpoint(config, saved)
+    builder = Builder.of(config)
     agent = builder.agent(_PLAYER_BATCH_SIZE)
     player = agent_player(builder, agent)
     agent.model.load(*acting_weights(saved, builder))

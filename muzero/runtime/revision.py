@@ -9,23 +9,26 @@ from muzero.selfplay.tally import Totals
 
 
 class Revision(NamedTuple):
-    """The search settings that `revise` may have changed, for the run's other processes."""
+    """The search settings that a run may change by itself, for the run's other processes."""
 
     revisit_cost: float | None
     graph_simulations: int
     max_depth: int | None
+    dynamics: str
 
     @classmethod
     def of(cls, config: Config) -> "Revision":
         """Returns their current values."""
         search = config.search
-        return cls(search.revisit_cost, config.evaluation.graph_simulations, search.max_depth)
+        plans = config.evaluation.graph_simulations
+        return cls(search.revisit_cost, plans, search.max_depth, search.dynamics)
 
     def apply(self, config: Config) -> None:
         """Writes these values into `config`."""
         config.search.revisit_cost = self.revisit_cost
         config.evaluation.graph_simulations = self.graph_simulations
         config.search.max_depth = self.max_depth
+        config.search.dynamics = self.dynamics
 
 
 def revise(config: Config, totals: Totals) -> list[str]:
@@ -55,6 +58,7 @@ def _allow_chance(config: Config, roles: list[str]) -> str:
         )
     else:
         config.search.max_depth = 1
+        config.search.max_learned_depth = None
         consequence = (
             "The model cannot predict that, so from now on the search looks only one move ahead "
             f"(search.max_depth=1). For a deeper search with chance, {remedy}"
@@ -67,6 +71,8 @@ def _allow_chance(config: Config, roles: list[str]) -> str:
 
 
 def _has_explicit_depth(config: Config) -> bool:
+    if config.search.max_learned_depth is not None:  # the run itself has written the depth
+        return False
     # A new run may choose the length of the unroll. The search for play cannot limit its depth.
     is_default = config.search.max_depth in (None, config.learner.num_unroll_steps)
     is_named = "search.max_depth" in config.explicit

@@ -9,6 +9,7 @@ A checkpoint has these parts:
 - `reanalyze_queue` and `reanalyze_queue_state`: batches searched ahead of the learner, if any.
 - `state`: counters, metrics, reanalyze and gatekeeping.
 - `ratings` and `rated_<n>`: the opponents of `evaluation.elo`.
+- `model_judge`: the measurements of the learned model, and the changes of the dynamics.
 - `config`, so that the checkpoint can be used without its run directory.
 """
 
@@ -95,6 +96,7 @@ def _main_parts(run: LocalComponents, selfplay: Arrays, selfplay_state: Part) ->
         },
         "config": with_version(asdict(run.config)),
         **run.evaluations.parts(),
+        **run.model_judge.parts(),
     }
     if run.config.replay.save_with_checkpoint:
         parts["replay"] = {name: array.copy() for name, array in replay.items()}
@@ -134,6 +136,7 @@ def restore(run: LocalComponents, checkpoint: Checkpoint) -> Totals:
         counted = state["gatekeeper"] or {"accepted": 0, "rejected": 0}
         run.candidates.restore(gate | counted, checkpoint.tensors("weights"))
     run.evaluations.restore(state, checkpoint)
+    run.model_judge.restore(checkpoint)
     return restored.totals
 
 

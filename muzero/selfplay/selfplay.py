@@ -21,6 +21,7 @@ from muzero.replay.recorder import Recorder
 from muzero.selfplay.best_episode import BestEpisode
 from muzero.selfplay.exploration import Explorer
 from muzero.selfplay.guesses import Guess, GuessChecks
+from muzero.selfplay.model_check import ModelCheck
 from muzero.selfplay.schedules import simulations_at, temperatures_at
 from muzero.selfplay.searching import BoolArray, Decision, MoveSearcher, RowArray
 from muzero.selfplay.stalled import has_stalled
@@ -54,6 +55,7 @@ class SelfPlay:
         make_explorers: Callable[[], list[Explorer]],
         make_recorder: Callable[[], Recorder],
         checks: GuessChecks,
+        model_check: ModelCheck | None = None,
         keeps_best_episode: bool,
         seed: np.random.SeedSequence,
     ) -> None:
@@ -66,6 +68,7 @@ class SelfPlay:
         self._make_explorers = make_explorers
         self._make_recorder = make_recorder
         self._checks = checks
+        self._model_check = model_check
 
         self.totals = Totals()
         self._tally = Tally()
@@ -117,6 +120,8 @@ class SelfPlay:
 
         # Step. The position is stored first, because an environment may reuse its arrays.
         self._record_position(turn)
+        if self._model_check is not None:
+            self._model_check.before_step(turn)
         after = self.env.step(turn.action)
         self._observe(turn, after)
 
@@ -241,6 +246,8 @@ class SelfPlay:
             self._searcher.follow(turn.action, goes_on=turn.is_sampled & ~ended)
         for explorer in self.explorers:
             explorer.observe(turn, after)
+        if self._model_check is not None:
+            self._model_check.after_step(turn, after)
 
         for guess in self._checks.refuted(turn, after):
             self.explorers = [each for each in self.explorers if guess not in each.relies_on]

@@ -6,11 +6,12 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
+from muzero.selfplay.model_errors import ModelErrors
 from muzero.selfplay.searching import Decision
 
 
 @dataclass(slots=True)
-class Totals:
+class Totals(ModelErrors):
     """Self-play totals since the start of the run."""
 
     games: int = 0

@@ -47,11 +47,14 @@ def prepare(config: Config) -> "Runtime":
         step_limit,
         unfit_settings,
     )
+    from muzero.runtime.players import follow_checkpoint
     from muzero.train.summary import aligned, summary
     from muzero.train.whole_simulators import with_whole_simulators
 
     run_dir = Path(config.run_dir)
     checkpoint = checkpoint_to_resume(run_dir) if config.resume else None
+    if checkpoint is not None:
+        follow_checkpoint(config, checkpoint, trains=True)
     if getattr(config.env, "normalize_observations", False) and config.env.interface is None:
         raise ValueError(
             "env.normalize_observations=true has no statistics yet; start the run with "

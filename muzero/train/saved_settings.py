@@ -24,7 +24,11 @@ def compare_settings(run_dir: Path, checkpoint: "Checkpoint") -> None:
     Raises:
         ValueError: One of them cannot change during a run.
     """
-    found = differences(checkpoint.json("config"), load_config(run_dir))
+    from muzero.runtime.players import follow_checkpoint  # imports torch
+
+    config = load_config(run_dir)
+    follow_checkpoint(config, checkpoint, trains=True)  # it may have switched again since
+    found = differences(checkpoint.json("config"), config)
     if not found:
         return
     listed = "".join(f"\n  {each}" for each in found)

@@ -67,7 +67,9 @@ def aligned(lines: dict[str, str]) -> str:
 
 def _algorithm(config: Config) -> str:
     parts = [algorithm_of(config).name]
-    if config.search.dynamics == "rules":
+    if config.search.switches_dynamics:
+        parts.append("with the rules while its learned model is not accurate")
+    elif config.search.dynamics == "rules":
         parts.append("with the rules")
     if config.reanalyze.fresh_fraction > 0.0:
         parts.append("with reanalyze")

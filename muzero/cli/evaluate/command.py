@@ -48,12 +48,14 @@ def _atari(arguments: AtariArguments, overrides: list[str]) -> None:
 def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     """Evaluates the agent and prints one line per report. The last output line is JSON."""
     # torch is too slow to import for `--help`.
+    from muzero.config.dynamics import searched_note
     from muzero.config.validate import check_for_playing
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.assembly.devices import configure_torch
     from muzero.runtime.periodic_evaluation.evaluator import evaluation_simulations, for_evaluation
     from muzero.runtime.players import (
         acting_weights,
+        follow_checkpoint,
         load_config_for_inference,
         open_checkpoint,
         selects_best,
@@ -77,19 +79,21 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         evaluation.exhaustive = arguments.exhaustive
     check_for_playing(config)
     evaluation.interval = 0  # the whole run's work limits endless games, not that of one interval
+    best = selects_best(run_dir, arguments.checkpoint, arguments.step)
+    checkpoint = open_checkpoint(run_dir, arguments.step, best=best)
+    follow_checkpoint(config, checkpoint)
     builder = for_evaluation(Builder.of(config))
     if arguments.positions is not None and (unfit := _unfit_for_positions(arguments)):
         raise ValueError(f"{', '.join(unfit)}: not supported with positions=...; omit them")
     _reject_unsupported(arguments, overrides, builder)
-    best = selects_best(run_dir, arguments.checkpoint, arguments.step)
     if best and seeds is None:
         seeds = [_FRESH_SEED]
-    weights, version = acting_weights(open_checkpoint(run_dir, arguments.step, best=best), builder)
+    weights, version = acting_weights(checkpoint, builder)
     simulations = evaluation_simulations(config)
     most = "at most " if evaluation.stop_early else ""
     print(
-        f"{builder.spec.name}, learner step {version}, {most}{simulations} simulations per move; "
-        f"run {run_dir}"
+        f"{builder.spec.name}, learner step {version}, {most}{simulations} simulations per move"
+        f"{searched_note(config.search)}; run {run_dir}"
     )
     if simulations and evaluation.graph_simulations and config.search.dynamics == "learned":
         print(f"a trusted model plans with up to {evaluation.graph_simulations:,} more per episode")

@@ -14,7 +14,7 @@ from muzero.config.algorithms import Algorithm, algorithm_of
 from muzero.config.discount import fit_discount
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
-from muzero.envs.registry import make_env, make_rules, make_spec
+from muzero.envs.registry import make_env, make_spec
 from muzero.envs.states import SpotCheckedEnv
 from muzero.envs.task.conversion import ConversionCheck
 from muzero.evaluation.acting import Actor
@@ -54,8 +54,13 @@ from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
 from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.assembly.seeds import Role, role_number, role_seed
-from muzero.runtime.assembly.selfplay import make_checks, make_explorers, make_recorder
-from muzero.runtime.assembly.simulator import check_simulator
+from muzero.runtime.assembly.selfplay import (
+    make_checks,
+    make_explorers,
+    make_model_check,
+    make_recorder,
+)
+from muzero.runtime.assembly.simulator import check_simulator, rules_of
 from muzero.runtime.assembly.wins import with_wins
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.interface import Games
@@ -97,7 +102,8 @@ class Builder:
         """
         spec = with_samples(with_user_layout(make_spec(config.env), config.network), config.search)
         config = fit_discount(config, spec.max_episode_steps)
-        num_outcomes = check_simulator(config, spec) if config.search.dynamics == "rules" else 0
+        has_copies = config.search.dynamics == "rules" or config.search.switches_dynamics
+        num_outcomes = check_simulator(config, spec) if has_copies else 0
         device = config.runtime.device
         if getattr(config.runtime, "address", None) and not torch.cuda.is_available():
             device = "cpu"  # of this node; `Placement` finds the learner one with a GPU
@@ -233,6 +239,7 @@ class Builder:
             make_explorers=partial(make_explorers, config, env, searcher.model),
             make_recorder=partial(make_recorder, config, env, actions),
             checks=make_checks(config, num_games, conversion),
+            model_check=make_model_check(config, env, searcher.model),
             keeps_best_episode=config.network.is_scalar,
             seed=seed,
         )
@@ -401,6 +408,9 @@ class Builder:
         agent = self._agent(model, settings, batch_size, noise)
         if leaves:
             agent.actor.play_search = play_search(self.config, self.spec, model, leaves)
+        if self.config.search.switches_dynamics and isinstance(model, NetworkRulesModel):
+            # A search would find the errors for which the model is not in use.
+            agent.stateless_actor = self._agent(model.network, None, batch_size, noise).actor
         if plans and settings is not None:
             agent.actor.planner = agent_planner(self.config, self.spec, cast("LocalModel", model))
         return agent
@@ -451,7 +461,7 @@ class Builder:
         if not plays_rules:
             return network
         num_nodes, samples = num_simulations + 1, self.config.search.num_chance_samples
-        rules = make_rules(self.config.env, num_samples=samples)
+        rules = rules_of(self.config)
         if self.config.network.is_scalar:
             return EntityRulesModel(cast("GymRules", rules), network, num_nodes=num_nodes)
         if self.num_rules_outcomes == 0:

@@ -6,15 +6,19 @@ from muzero.envs.base import BatchedEnv
 from muzero.envs.interface import NO_CHANCE, saved_interface
 from muzero.envs.task.conversion import ConversionCheck
 from muzero.inference.entity_models import LearnedModel
+from muzero.inference.local import LocalModel
 from muzero.inference.pair import ModelPair
-from muzero.inference.rules import SearchModel
+from muzero.inference.rules import NetworkRulesModel, SearchModel
 from muzero.planning.model import PackedModel
 from muzero.replay.recorder import Recorder
 from muzero.replay.segments import head_length, tail_length
+from muzero.runtime.assembly.simulator import rules_of
+from muzero.runtime.assembly.wins import has_chance
 from muzero.selfplay.epsilon_ladder import EpsilonLadder
 from muzero.selfplay.exploration import Explorer
 from muzero.selfplay.guesses import GuessChecks
 from muzero.selfplay.held_actions import HeldActions
+from muzero.selfplay.model_check import ModelCheck
 from muzero.selfplay.openings import Openings
 from muzero.selfplay.planned import PlannedMoves
 
@@ -51,6 +55,24 @@ def make_checks(config: Config, num_games: int, conversion: ConversionCheck | No
         assumes_no_chance=saved_interface(config.env).get(NO_CHANCE) is not None,
         idle_reward=config.search.idle_reward if config.search.revisit_cost else None,
         check_observation=conversion,
+    )
+
+
+def make_model_check(
+    config: Config, env: BatchedEnv, model: SearchModel | ModelPair
+) -> ModelCheck | None:
+    """Returns the check of the learned model, unless it is off or a server has the network."""
+    network = model.network if isinstance(model, NetworkRulesModel) else model
+    network = network.halves[0] if isinstance(network, ModelPair) else network
+    if not (config.selfplay.model_check_fraction and isinstance(network, LocalModel)):
+        return None
+    has_copies = config.search.switches_dynamics or config.search.dynamics == "rules"
+    return ModelCheck(
+        env,
+        network.with_trees(network.batch_size, 2),
+        rules_of(config) if has_copies else None,
+        has_chance=has_chance(config),
+        fraction=config.selfplay.model_check_fraction,
     )
 
 

@@ -1,9 +1,22 @@
 """Checks that a run can search with the environment's own rules."""
 
+from dataclasses import replace
+
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import make_rules
+from muzero.envs.states import ChanceRules
+from muzero.runtime.assembly.wins import has_chance
+
+
+def rules_of(config: Config) -> ChanceRules:
+    """Returns the simulator that a run searches."""
+    env = config.env
+    # A run that switches leaves `env.stochastic` as its learned model needs it.
+    if isinstance(env, GymConfig) and config.search.switches_dynamics and has_chance(config):
+        env = replace(env, stochastic=True)
+    return make_rules(env, num_samples=config.search.num_chance_samples)
 
 
 def check_simulator(config: Config, spec: EnvSpec) -> int:
@@ -18,7 +31,7 @@ def check_simulator(config: Config, spec: EnvSpec) -> int:
         from muzero.envs.gym.check_copies import check_copies  # needs gymnasium
 
         check_copies(config.env, quick=True)  # a new run has had the full check
-    num_outcomes = make_rules(config.env, num_samples=config.search.num_chance_samples).num_outcomes
+    num_outcomes = rules_of(config).num_outcomes
     if num_outcomes > 0 and config.selfplay.reuse_subtree:
         raise ValueError(
             "selfplay.reuse_subtree=true is not supported with search.dynamics=rules in "

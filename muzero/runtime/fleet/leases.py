@@ -31,7 +31,7 @@ class Lease:
     servers: Sequence[ServerAddress] = ()
     """The running inference servers."""
     revision: Revision | None = None
-    """Set if the run has limited the depth of its searches since it started."""
+    """Set if the run has changed the depth or the dynamics of its searches since it started."""
 
 
 @dataclass(slots=True, kw_only=True)

@@ -65,7 +65,7 @@ class Saver:
 
     Args:
         state: Returns the supervisor's part of a checkpoint.
-        gatekeeping: Returns gatekeeping's parts, whose weights must be no newer than the learner's.
+        own_parts: Returns its other parts, whose weights must be no newer than the learner's.
         log: Logs a message for the user.
     """
 
@@ -77,11 +77,11 @@ class Saver:
         evaluations: Evaluations,
         *,
         state: Callable[[], dict[str, Any]],
-        gatekeeping: Callable[[], dict[str, Part]],
+        own_parts: Callable[[], dict[str, Part]],
         log: Callable[[str], None],
     ) -> None:
         self._config, self._actors, self._checkpoints = config, actors, checkpoints
-        self._state, self._gatekeeping, self._log = state, gatekeeping, log
+        self._state, self._own_parts, self._log = state, own_parts, log
         self.is_collecting = False
         """Whether the roles' states are being collected."""
         self._has_lost = False  # the learner or a shard, during the collection
@@ -230,7 +230,7 @@ class Saver:
         learner = self._actors.get(LEARNER)
         if self._has_lost or learner is None:
             raise ActorLost
-        parts |= self._gatekeeping()
+        parts |= self._own_parts()
         reference = learner.handle.snapshot.remote(_SNAPSHOT_SECONDS)
         snapshot: Snapshot = await self._actors.ask(
             learner, "return its state", reference, seconds=2 * _SNAPSHOT_SECONDS

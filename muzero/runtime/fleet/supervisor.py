@@ -137,7 +137,7 @@ class FleetRuntime(Runtime):
             self.checkpoints,
             self.evaluations,
             state=self._state,
-            gatekeeping=self.gatekeeping.parts,
+            own_parts=lambda: self.gatekeeping.parts() | self.model_judge.parts(),
             log=self._log,
         )
         self._polling = Polling(
@@ -399,6 +399,7 @@ class FleetRuntime(Runtime):
             self._scaling.restore(state["controller"])
         self.saver.restore(checkpoint)
         self.gatekeeping.restore(checkpoint)
+        self.model_judge.restore(checkpoint)
         self._sampled_before = self.limiter.samples
 
     def _progress_made(self) -> tuple[int, ...]:

@@ -70,7 +70,7 @@ class Task(NamedTuple):
     draws: bool
     """Whether to render the policy image."""
     revision: Revision | None = None
-    """Set if the run has withdrawn a guess since it started."""
+    """Set if the run has withdrawn a guess or switched its dynamics since it started."""
     opponents: Sequence[Rated] = ()
     """With `evaluation.elo`: the earlier weights to play."""
 

@@ -30,7 +30,7 @@ from muzero.host.log_file import DETAIL
 from muzero.layouts.base import GameLayout, Layout, TrackedLayout
 from muzero.layouts.registry import all_layouts, network_layout
 from muzero.network.custom import layout_class
-from muzero.train.resolve import encoder, recorded, scales
+from muzero.train.resolve import dynamics, encoder, recorded, scales
 from muzero.train.resolve.command import Choice, unset, with_values
 from muzero.train.resolve.fit.muzero import layout_entry
 from muzero.train.resolve.game_units import unit_warnings
@@ -85,6 +85,7 @@ class Completion:
                 NO_CHANCE, adapted.get(NO_CHANCE, [] if _is_exact(self.config, task) else None)
             )
         self._save(FALLBACKS, adapted.get(FALLBACKS))
+        self._apply(dynamics.begin_with_rules(self.config))
 
         config = with_settings(self.config, make_spec(self.config.env))
         if config.init_from is None:

@@ -14,6 +14,7 @@ from muzero.layouts.registry import network_layout
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import Command, Settings
 from muzero.train.resolve.data_flow import fit_data_flow
+from muzero.train.resolve.dynamics import fit_switching
 from muzero.train.resolve.roles import fit_roles
 from muzero.train.resolve.sizes import fit_simulations, fit_sizes, size_level
 
@@ -67,6 +68,8 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
             },
             f"random games last {task.game_length:.0f} moves",
         )
+    if follows_rule:
+        command = fit_switching(command, spec, task)
     command = _fit_search(_fit_capacity(command, spec, follows_rule), spec, task)
     if follows_rule or (isinstance(config.env, GymConfig) and "experiment" not in command.given):
         command = _fit_elo(_fit_matches(command, spec), spec)
@@ -172,14 +175,18 @@ def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Comma
     has_rules = command.composed.search.dynamics == "rules"
     searches_changes = not has_rules and command.config.network.reads_layout
     has_afterstates = searches_changes and task.has_chance
+    shallow: Settings = {"search.max_depth": 1}
+    switches = command.config.search.switches_dynamics
+    if switches and "search.max_depth" not in command.stated:
+        shallow["search.max_learned_depth"] = 1
     if has_afterstates:
-        one_move: Settings = {"search.max_depth": 1, "selfplay.epsilon": AFTERSTATE_EPSILON}
+        one_move: Settings = shallow | {"selfplay.epsilon": AFTERSTATE_EPSILON}
         if isinstance(command.config.env, GymConfig):
             one_move["env.stochastic"] = False  # it would ask for chance codes
         command = command.choose(one_move, "the model predicts afterstates")
     elif searches_changes and _omits_state(command):
         reason = "observations omit state, so a deeper search would play illegal moves"
-        command = command.choose({"search.max_depth": 1}, reason)
+        command = command.choose(shallow, reason)
     if coupled := command.coupled("evaluation_simulations"):
         reason = "the command's simulations also apply to evaluation"
         return coupled.choose({"evaluation.num_simulations": None}, reason)
@@ -188,7 +195,7 @@ def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Comma
     if has_afterstates or (task.has_chance and has_rules):
         count = min(spec.num_actions, command.config.search.num_simulations)
         settings = {"selfplay.num_simulations": count, "search.max_num_considered_actions": count}
-        if has_rules:
+        if has_rules or switches:
             settings = {"selfplay.max_depth": 1} | settings
         broad = command.choose(settings, "each action averages over its chance outcomes")
     elif task.branching_factor > MOST_CANDIDATES:

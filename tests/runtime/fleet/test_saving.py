@@ -117,7 +117,7 @@ def make_saver(
             by_actor,
         ),
         state=dict,
-        gatekeeping=dict,
+        own_parts=dict,
         log=log,
     )
 

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Any, cast
 
-from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
+from muzero.config.environments import EnvConfig, OpenSpielConfig
 from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
@@ -85,12 +85,6 @@ def fit(command: Command) -> Command:
             f"{env.name}: a move can leave the position unchanged, and the network does not see "
             f"such passes. If they can end the game, it needs {task.num_frames} stacked frames "
             "(env.num_stacked_frames)"
-        )
-    if command.composed.search.dynamics == "learned" and "search.dynamics" not in command.stated:
-        condition = " (if its state can be copied)" if isinstance(env, GymConfig) else ""
-        command = command.note(
-            f"The search learns the rules. search.dynamics=rules lets it use those of {env.name} "
-            f"instead{condition}, which usually plays better after the same time"
         )
     return command.with_derived(_entry(task, command.composed))
 

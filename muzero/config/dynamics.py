@@ -1,0 +1,32 @@
+"""The settings that change when a run switches between the rules and its learned model."""
+
+from collections.abc import Collection
+
+from muzero.config.checks.dynamics import switching_obstacle
+from muzero.config.schema import Config, SearchConfig
+
+
+def use_dynamics(search: SearchConfig, dynamics: str) -> None:
+    """Selects `learned` or `rules` in place, with the depth that suits it."""
+    search.dynamics = dynamics
+    if search.max_learned_depth is not None:
+        search.max_depth = search.max_learned_depth if dynamics == "learned" else None
+
+
+def searched_note(search: SearchConfig) -> str:
+    """Returns the words that follow the effort per move in the first line of a command."""
+    return " with the rules" if search.dynamics == "rules" else ""
+
+
+def keep_explicit(config: Config, names: Collection[str]) -> None:
+    """Keeps a saved run from switching against the settings `names` of a command."""
+    search = config.search
+    if "search.max_depth" in names:
+        search.max_learned_depth = None
+    may_stop = search.switches_dynamics and "search.switches_dynamics" not in names
+    if "search.dynamics" in names:
+        search.switches_dynamics = False
+        use_dynamics(search, search.dynamics)
+    elif may_stop and switching_obstacle(config):
+        search.switches_dynamics = False
+        use_dynamics(search, "learned")

@@ -1,0 +1,94 @@
+"""Records and describes a run's changes between searching the rules and its learned model."""
+
+import json
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from muzero.config.schema import Config
+from muzero.host.durable import replace_file
+from muzero.metrics.table import MetricsTable
+from muzero.selfplay.model_errors import HYSTERESIS, ErrorRates
+
+CHANGES_FILE = "dynamics.json"
+NAMES = {"learned": "the learned model", "rules": "the rules"}
+
+
+class Change(NamedTuple):
+    """The start of a period in which the search uses one kind of dynamics."""
+
+    learner_step: int
+    dynamics: str
+    rates: ErrorRates
+    """The measurement that caused it. The first period has none."""
+
+    def __str__(self) -> str:
+        text = f"From learner step {self.learner_step:,}, the search uses {NAMES[self.dynamics]}"
+        return f"{text}. The model {self.rates}." if self.rates.measured else f"{text}."
+
+    def to_json(self) -> dict[str, object]:
+        """Returns the input of `from_json`."""
+        return self._asdict() | {"rates": self.rates.measured}
+
+    @classmethod
+    def from_json(cls, saved: dict[str, object]) -> "Change":
+        """Restores the result of `to_json`."""
+        return cls(**saved | {"rates": ErrorRates(**saved["rates"])})  # type: ignore[arg-type]
+
+
+def save_changes_file(run_dir: Path, changes: Sequence[Change]) -> None:
+    """Replaces the run's record of its changes."""
+    text = json.dumps([change.to_json() for change in changes], indent=2)
+    replace_file(run_dir / CHANGES_FILE, text.encode())
+
+
+def changes_of(run_dir: Path, learner_step: int) -> list[Change]:
+    """Returns the changes up to a learner step; none for a run that may not switch."""
+    path = run_dir / CHANGES_FILE
+    saved = json.loads(path.read_bytes()) if path.is_file() else []
+    return [x for x in map(Change.from_json, saved) if x.learner_step <= learner_step]
+
+
+def learned_fraction(changes: Sequence[Change], learner_step: int) -> float:
+    """Returns the fraction of the learner steps so far in which the learned model was searched."""
+    ends = [*(change.learner_step for change in changes[1:]), learner_step]
+    periods = zip(changes, ends, strict=True)
+    learned = sum(end - x.learner_step for x, end in periods if x.dynamics == "learned")
+    return learned / max(learner_step, 1)
+
+
+def described_use(changes: Sequence[Change], learner_step: int) -> str:
+    """Returns a sentence that says which dynamics were searched, and for how long."""
+    if not changes:
+        return ""
+    last = changes[-1]
+    if len(changes) == 1:
+        return f"The search used {NAMES[last.dynamics]} in all {learner_step:,} learner steps."
+    fraction = learned_fraction(changes, learner_step)
+    return (
+        f"The search used the learned model in {fraction:.0%} of the {learner_step:,} learner "
+        f"steps and the rules in the others, and {NAMES[last.dynamics]} since step "
+        f"{last.learner_step:,}."
+    )
+
+
+def model_verdict(config: Config, table: MetricsTable, run_dir: Path) -> str:
+    """Returns what the search has used, and what is wrong with the final model, if anything."""
+    steps = table.get("learner_step", ())
+    step = int(steps[-1]) if len(steps) else 0
+    sentences = [described_use(changes_of(run_dir, step), step)]
+
+    rates = ErrorRates(*(_newest(table, f"model/{name}") for name in ErrorRates._fields))
+    if config.search.dynamics == "rules":
+        if (faults := rates.faults()).measured:
+            sentences.append(f"The model {faults}.")
+        if config.search.switches_dynamics and config.env.kind == "gym":
+            sentences.append("From Python, the agent is stronger with choose(..., env=env).")
+    elif not config.search.switches_dynamics and (faults := rates.faults(HYSTERESIS)).measured:
+        sentences.append(f"The model {faults}, which limits the search.")
+    return " ".join(filter(None, sentences))
+
+
+def _newest(table: MetricsTable, metric: str) -> float | None:
+    values = table.measured(metric)[1]
+    return float(values[-1]) if len(values) else None
