@@ -402,7 +402,7 @@ class Config:
     def paces_reanalyze(self) -> bool:
         """Whether `reanalyze.max_share` also divides a fleet's work, instead of its controller."""
         is_never_fresh = self.reanalyze.takes_leases and self.reanalyze.max_target_age == 0
-        return self.reanalyze.imagines or (is_never_fresh and self.network.transition == "changes")
+        return self.reanalyze.imagines or (is_never_fresh and self.network.reads_layout)
 
 
 ENVS: dict[str, type[EnvConfig]] = {
