@@ -121,8 +121,6 @@ class NetworkConfig:
         """Whether it is a `ScalarNetwork`, the model of `algorithm=muzero` for one player."""
         return self.may_compare_states or isinstance(self, TableConfig | SpritesConfig)
 
-    has_entities = is_scalar
-
     @property
     def may_compare_states(self) -> bool:
         """Whether its states may be bits. A user's layout is checked when it has been imported."""

@@ -11,6 +11,7 @@ from muzero.layouts.registry import BUILT_IN
 ROOT = Path(muzero.__file__).parents[1]
 EXEMPT = {
     "muzero/config/environments.py": "the property that reads the setting env.sprites",
+    "muzero/config/networks.py": "the property that reads the setting network.transition",
     "muzero/inference/compiled.py": "the table of kernels",
 }
 KERNELS = ("muzero/inference/board_evaluator.py", "muzero/inference/grid_evaluator.py")
@@ -27,6 +28,8 @@ def names_layout(node):
 
 def is_branch(node):
     match node:
+        case ast.Compare(left=ast.Attribute(attr="transition"), comparators=[other]):
+            return ast.unparse(other) == "'changes'"  # that is `network.reads_layout`
         case ast.Compare(left=left, comparators=others):
             # `grid` is also an image encoder of the latent model.
             return any(map(names_layout, [left, *others])) and "encoder" not in ast.unparse(node)
@@ -54,6 +57,7 @@ def branches(source):
         "model.spec.sprites",
         "config.env.has_sprites",
         "layout.name == 'table'",
+        "config.network.transition != 'changes'",
         "kind in ('grid', 'custom')",
         "'board' in saved",
         "getattr(config, 'sprites', False)",
