@@ -106,4 +106,4 @@ class Brandubh(gymnasium.Env[Any, Any]):
         return {"board": board, "turn": self.turn}, info
 
 
-gymnasium.register("Brandubh-v0", Brandubh)
+gymnasium.register("Brandubh-v0", f"{__name__}:Brandubh")

@@ -88,4 +88,4 @@ class CribbageSquares(gymnasium.Env[Any, Any]):
         return observation, {"to_play": self.player, "action_mask": self.ranks.ravel() == 0}
 
 
-gymnasium.register("CribbageSquares-v0", CribbageSquares)
+gymnasium.register("CribbageSquares-v0", f"{__name__}:CribbageSquares")

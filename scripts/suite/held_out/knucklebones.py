@@ -54,4 +54,4 @@ class Knucklebones(gymnasium.Env[Any, Any]):
         return {"to_play": self.turn, "action_mask": mask}
 
 
-gymnasium.register("Knucklebones-v0", Knucklebones)
+gymnasium.register("Knucklebones-v0", f"{__name__}:Knucklebones")

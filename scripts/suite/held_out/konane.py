@@ -62,4 +62,4 @@ class Konane(gymnasium.Env[Any, Any]):
         return board, {"to_play": self.mover - BLACK, "action_mask": mask}
 
 
-gymnasium.register("Konane-v0", Konane)
+gymnasium.register("Konane-v0", f"{__name__}:Konane")

@@ -84,4 +84,4 @@ class MartianDice(gymnasium.Env[Any, Any]):
         return {"to_play": self.current, "action_mask": np.array(self.choices() * 2)}
 
 
-gymnasium.register("MartianDice-v0", MartianDice)
+gymnasium.register("MartianDice-v0", f"{__name__}:MartianDice")

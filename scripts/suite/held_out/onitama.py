@@ -97,4 +97,4 @@ class Onitama(gymnasium.Env[Any, Any]):
         return {"to_play": self.moves % 2, "action_mask": mask}
 
 
-gymnasium.register("Onitama-v0", Onitama)
+gymnasium.register("Onitama-v0", f"{__name__}:Onitama")

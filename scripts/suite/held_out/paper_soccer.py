@@ -71,4 +71,4 @@ class PaperSoccer(gymnasium.Env[Any, Any]):
         return image, {"to_play": self.player, "action_mask": ~self.lines[self.ball]}
 
 
-gymnasium.register("PaperSoccer-v0", PaperSoccer)
+gymnasium.register("PaperSoccer-v0", f"{__name__}:PaperSoccer")

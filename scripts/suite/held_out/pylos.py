@@ -118,4 +118,4 @@ class Pylos(gymnasium.Env[Any, Any]):
         }
 
 
-gymnasium.register("Pylos-v0", Pylos)
+gymnasium.register("Pylos-v0", f"{__name__}:Pylos")

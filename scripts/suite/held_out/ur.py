@@ -81,4 +81,4 @@ class Ur(gymnasium.Env[Any, Any]):
         return observation, {"to_play": self.player, "action_mask": mask}
 
 
-gymnasium.register("Ur-v0", Ur)
+gymnasium.register("Ur-v0", f"{__name__}:Ur")

@@ -50,4 +50,4 @@ class Yavalath(gymnasium.Env[Any, Any]):
         return {"to_play": 0 if self.colour == 1 else 1, "action_mask": self.stones == 0}
 
 
-gymnasium.register("Yavalath-v0", Yavalath)
+gymnasium.register("Yavalath-v0", f"{__name__}:Yavalath")
