@@ -3,6 +3,8 @@
     python scripts/bench_suite.py standard --budget time --jobs 2
     python scripts/bench_suite.py Hopper Taxi --agents muzero no_model --seeds 1
     python scripts/bench_suite.py games --minutes 2 --agents rules --opponents rollout:100
+    python scripts/bench_suite.py held_out_games --minutes 10
+    python scripts/bench_suite.py Quarto backgammon --agents muzero plain --minutes 10
     python scripts/bench_suite.py held_out --report
     python scripts/bench_suite.py atari_100k --agents muzero --ray auto
 
@@ -11,6 +13,10 @@ command skips the runs that have one. The output is every run's result, and a pa
 scores against environment steps and time. `suite/tasks.py` defines the tasks and their agents. The
 baselines and MiniGrid need the extra `suite`. The agent `random` scores both random play and the
 best constant action.
+
+In the groups `open_spiel`, `hard_games` and `held_out_games`, two controls select the opponent
+(`suite/yardstick.py`), unless `--opponents` names it. The agent `controls` measures only those. The
+agent `plain` is the plain learner, which then plays the other agents at equal time per move.
 """
 
 import argparse
@@ -30,7 +36,7 @@ def parse(arguments: Sequence[str] | None = None) -> argparse.Namespace:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("tasks", nargs="*", help=f"tasks, or the groups {', '.join(GROUPS)}")
-    parser.add_argument("--agents", "--dynamics", nargs="+", help="by default all of each task")
+    parser.add_argument("--agents", "--dynamics", nargs="+", help="by default each task's own")
     parser.add_argument("--seeds", nargs="+", type=int, help="by default each task's own")
     parser.add_argument("--budget", choices=("steps", "time"), help="which of a task's two budgets")
     own = parser.add_mutually_exclusive_group()
@@ -83,7 +89,8 @@ def jobs_of(options: argparse.Namespace) -> list[Job]:
     jobs = []
     for name in options.tasks:
         task, budget = TASKS[name], _budget(name, options)
-        for agent in (each for each in options.agents or task.agents if each in task.agents):
+        agents = options.agents or task.default_agents or task.agents
+        for agent in (each for each in agents if each in task.agents):
             overrides = () if agent in BASELINES else tuple(options.set)
             for seed in options.seeds or task.seeds:
                 jobs.append(Job(name, agent, budget, seed, overrides, episodes, opponents))

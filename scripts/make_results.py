@@ -7,7 +7,7 @@ A table follows a comment `<!-- generated: BUDGET GROUP... -->`. It shows every 
 every agent that ran these groups of tasks with this budget. `<!-- generated: games -->` and
 `<!-- generated: seats -->` show all runs of games with several players (or those of the groups that
 follow `games`), and `<!-- generated: good -->` the source of each good score.
-`<!-- generated: open_spiel -->` sorts that group's games by their points.
+`<!-- generated: controlled GROUP -->` shows each game's points next to those of the controls.
 `<!-- generated: atari_100k KIND -->` shows its `games`, `aggregates`, `ablation` or `search`.
 `--figure` also plots the small tasks of one player.
 """
@@ -25,8 +25,8 @@ from manual.results_atari import atari_rows
 from manual.results_figure import draw
 from manual.results_games import (
     MEASURES,
+    controlled_rows,
     games_rows,
-    open_spiel_rows,
     read_game,
     read_seats,
     seats_rows,
@@ -65,7 +65,7 @@ OWN_COLUMNS = {
 KEY = ("budget", "task", "agent", "seed")
 MEASURED = ("score", "score_without_search", "solved", "env_steps", "seconds", "points", *MEASURES)
 MEASURED += ("score_of_solve", "score_of_constant", "best_score")
-MEASURED += ("seconds_per_episode", "median_simulations")
+MEASURED += ("seconds_per_episode", "median_simulations", "dynamics", "controls")
 MEASURED += tuple(name.replace("mean_return", "standard_error") for name in MEASURES)
 Run = dict[str, Any]
 
@@ -101,8 +101,8 @@ def table(runs: list[Run], *words: str) -> str:
             if groups:
                 runs = [run for run in runs if any(run["task"] in GROUPS[x] for x in groups)]
             rows = games_rows(runs)
-        case ("open_spiel",):
-            rows = open_spiel_rows(runs)
+        case ("controlled", group):
+            rows = controlled_rows(runs, group)
         case ("seats",):
             rows = seats_rows(runs)
         case ("good",):

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from suite.tasks import GROUPS
 
-from manual.results_games import MEASURES, Run
+from manual.results_games import CONTROLS, MEASURES, Run
 
 Rows = list[list[str]]
 
@@ -30,7 +30,9 @@ COLUMNS = {
     "score_of_solve": "`solve`",
     "best_score": "Best score",
     "solved": "Solved",
+    "dynamics": "Dynamics",
     "points": "Points",
+    "controls": " and ".join(CONTROLS.values()).capitalize(),
     **MEASURES,
     "env_steps": "Steps",
     "seconds": "CPU seconds",
@@ -63,7 +65,13 @@ def _rows(runs: list[Run]) -> Rows:
 
 def _cell(value: object) -> str:
     if isinstance(value, dict):
-        return "; ".join(f"{100 * x:.0f} % against {name}" for name, x in value.items())
+        return "; ".join(f"{_percent(x)} against {name}" for name, x in value.items())
     if isinstance(value, int | float):
         return f"{value:,.0f}" if abs(value) >= 100 else f"{value:z.3g}"
     return str(value or "")
+
+
+def _percent(points: float | dict[str, float]) -> str:
+    if isinstance(points, dict):
+        return " and ".join(_percent(points[name]) for name in CONTROLS)
+    return f"{100 * points:.0f} %"

@@ -3,11 +3,10 @@
 import re
 from collections.abc import Iterable
 from itertools import groupby
-from statistics import mean
 from typing import Any
 
-from suite.open_spiel_games import WEAK_OPPONENT
-from suite.tasks import GROUPS
+from suite.tasks import GROUPS, TASKS
+from suite.yardstick import WEAK_POINTS, Controls, is_weak
 
 Run = dict[str, Any]
 SUITE_SETTINGS = ("env", "env.game", "runtime.minutes", "search.dynamics", "seed")
@@ -19,9 +18,8 @@ MEASURES = {
     "random_only/mean_return": "Return of random play",
 }
 """The first two are exact, so either replaces those that follow it."""
-BANDS = {"At least 75 %": 75, "At least 50 %": 50, "Below 50 %": 0}
-NO_EVIDENCE = "The opponent is too weak"
-NO_RESULT = "No result"
+CONTROLS = {"first_move": "First legal move", "untrained": "Untrained network"}
+GOOD_POINTS = 0.75
 
 
 def read_game(found: Run) -> Run:
@@ -51,27 +49,58 @@ def games_rows(runs: list[Run]) -> list[list[str]]:
     return rows
 
 
-def open_spiel_rows(runs: list[Run]) -> list[list[str]]:
-    """Returns the games of the group `open_spiel` by their points, after their longest budget."""
-    games = GROUPS["open_spiel"]
-    own = (run for run in runs if run["task"] in games and run["agent"] == "learned")
-    longest = {seeds[0]["task"]: seeds for seeds in _grouped(own)}
-    bands: dict[str, list[str]] = {name: [] for name in (*BANDS, NO_EVIDENCE, NO_RESULT)}
-    for game in games:
-        if (seeds := longest.get(game)) is None:
-            bands[NO_RESULT].append(f"`{game}`")
-            continue
-        points = mean(100 * run["points"]["rollout:100"] for run in seeds)
-        band = next(name for name, least in BANDS.items() if points >= least)
-        if game in WEAK_OPPONENT:
-            band = NO_EVIDENCE
-        minutes, _ = _method(seeds)
-        mark = "" if float(minutes) == games[game].minutes else f" ({minutes} min)"
-        if episodes := re.search(r"--episodes (\d+)", seeds[0]["command"] or ""):
-            mark += "" if int(episodes[1]) == games[game].episodes else f" ({episodes[1]} games)"
-        bands[band].append(f"`{game}` {points:.0f}{mark}")
-    rows = [[name, str(len(found)), ", ".join(found)] for name, found in bands.items() if found]
-    return [["Points", "Games", "Percentage in each"], *rows]
+def controlled_rows(runs: list[Run], group: str) -> list[list[str]]:
+    """Returns each game's longest runs with their controls, and counts the games that are learned.
+
+    A game without a run of the default agent shows one that was told to use the learned model.
+    """
+    tasks = GROUPS[group]
+    runs = [run for run in runs if run["task"] in tasks]
+    separate = {run["task"]: run["controls"] for run in runs if run["agent"] == "controls"}
+    shown = {
+        seeds[0]["task"]: seeds
+        for agent in ("learned", "muzero")
+        for seeds in _grouped(run for run in runs if run["agent"] == agent)
+    }
+
+    rows = [["Game", "Minutes", "Seed", "Dynamics", "Opponent", "Points", *CONTROLS.values()]]
+    num_learned = 0
+    for game in tasks:
+        verdicts = []
+        for run in shown.get(game, []):
+            dynamics = str(run.get("dynamics", run["agent"]))
+            # The separate controls search the learned model, so they say nothing about the rules.
+            controls = run.get("controls", separate.get(game, {}) if dynamics == "learned" else {})
+            cells, is_learned = _judged(run, controls)
+            rows.append([f"`{game}`", *_method([run]), dynamics, *cells])
+            verdicts.append(is_learned)
+        num_learned += bool(verdicts) and all(verdicts)
+    if missing := [f"`{game}`" for game in tasks if game not in shown]:
+        rows.append([", ".join(missing), "", "", "", "", "not run", "", ""])
+    if shown:
+        title = f"At least {100 * GOOD_POINTS:.0f} %, and controls below {100 * WEAK_POINTS:.0f} %"
+        rows.append([title, "", "", "", "", f"{num_learned} of {len(shown)} games", "", ""])
+    return rows
+
+
+def _judged(run: Run, controls: Controls) -> tuple[list[str], bool]:
+    """Returns the cells from the opponent on, and whether they show that the game was learned."""
+    played = [name for name in controls if name in run["points"]] or list(run["points"])
+    opponent = played[-1]
+    points = _percentages([run["points"][opponent]])
+    episodes = re.search(r"--episodes (\d+)", run["command"] or "")
+    if episodes and int(episodes[1]) != TASKS[run["task"]].episodes:
+        points += f" ({episodes[1]} games)"
+    if opponent not in controls:
+        return [f"`{opponent}`", points, *["not measured"] * len(CONTROLS)], False
+
+    taken = controls[opponent]
+    label = f"`{opponent}`"
+    if is_weak(taken):
+        last = list(controls)[-1]
+        label += " is too weak" + ("" if is_weak(controls[last]) else f"; needs `{last}`")
+    cells = [label, points, *(_percentages([taken[name]]) for name in CONTROLS)]
+    return cells, run["points"][opponent] >= GOOD_POINTS and not is_weak(taken)
 
 
 def seats_rows(runs: list[Run]) -> list[list[str]]:

@@ -10,6 +10,3 @@ GAMES = (
     *("y(board_size=11)", "yacht"),
 )
 """A game has its default parameters, unless those give it a larger board."""
-
-WEAK_OPPONENT = ("gomoku", "havannah", "mnk")
-"""Always playing the first legal move beats `rollout:100` in these, so their points say nothing."""

@@ -78,7 +78,9 @@ def _described(run: Result) -> str:
     )
 
 
-def _number(value: float) -> str:
+def _number(value: float | str) -> str:
+    if isinstance(value, str):
+        return value
     return f"{value:,.0f}" if abs(value) >= 1_000 else f"{value:.4g}"
 
 

@@ -4,7 +4,7 @@ import contextlib
 import io
 import json
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from statistics import mean
 from typing import TYPE_CHECKING, Any
@@ -13,6 +13,7 @@ import numpy as np
 
 import muzero
 from muzero.config.store import load_config
+from muzero.envs.game import Game
 from muzero.runs import Run
 from suite.task import Result, RunDirs
 from suite.trial import Step, Trial, summary
@@ -97,7 +98,7 @@ def seats(_: Trial, run: Run) -> Result:
 def evaluated(trial: Trial, run: Run) -> Result:
     """Returns the mean score or the fraction of the points that `muzero-evaluate` reports."""
     report = _evaluate(run.folder, trial.episodes)
-    return {"score": report["mean"] if "mean" in report else _points(report)}
+    return {"score": report["mean"] if "mean" in report else points_of(report)}
 
 
 def matches(trial: Trial, run: Run) -> Result:
@@ -109,14 +110,13 @@ def matches(trial: Trial, run: Run) -> Result:
     return _matches(trial, run, lambda name: make_opponent(name, game))
 
 
-def rollout_match(trial: Trial, run: Run) -> Result:
-    """Plays only with search, by default against `rollout:100`, which takes minutes in shogi."""
+def searched_matches(trial: Trial, run: Run, names: Sequence[str]) -> Result:
+    """Plays these opponents only with search, since one match takes minutes in shogi."""
     from muzero.envs.registry import make_game
     from muzero.evaluation.evaluator import make_opponent
 
     game = make_game(load_config(run.folder).env)
-    names = trial.job.opponents or ("rollout:100",)
-    return _totals({x: _match(run, make_opponent(x, game), trial.episodes) for x in names})
+    return totals({x: _match(run, make_opponent(x, game), trial.episodes) for x in names})
 
 
 def compiled_matches(trial: Trial, run: Run) -> Result:
@@ -131,12 +131,13 @@ def _matches(trial: Trial, run: Run, make_rival: Callable[[str], "Player"]) -> R
     played = {name: _match(run, make_rival(name), trial.episodes) for name in opponents}
     alone = _match(run, make_rival(opponents[0]), trial.episodes, num_simulations=0)
     played[f"{opponents[0]} without search"] = alone
-    return _totals(played)
+    return totals(played)
 
 
-def _totals(played: dict[str, Result]) -> Result:
+def totals(played: dict[str, Result]) -> Result:
+    """Returns the points and the numbers of games of the matches against each opponent."""
     return {
-        "points": {name: round(_points(match), 3) for name, match in played.items()},
+        "points": {name: round(points_of(match), 3) for name, match in played.items()},
         "games": {name: match["games"] for name, match in played.items()},
     }
 
@@ -149,21 +150,25 @@ def against_prepared(runs: RunDirs, games: int) -> Iterator[str]:
         if agent != "prepared" and (prepared := runs.get(("prepared", seed))):
             rival = OtherForm(Run(prepared).agent(num_simulations=MATCH_SIMULATIONS))
             report = _match(Run(run_dir), rival, games)
-            yield f"{agent}_{seed}: {_points(report):.0%} of {report['games']} distinct games"
+            yield f"{agent}_{seed}: {points_of(report):.0%} of {report['games']} distinct games"
 
 
 def _match(
     run: Run, rival: "Player", games: int, num_simulations: int = MATCH_SIMULATIONS
 ) -> Result:
     from muzero.envs.registry import make_game
-    from muzero.evaluation.arena import MatchResult, draw_setups, play_games
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.players import agent_player
 
     config = load_config(run.folder)
-    game = make_game(config.env)
-    agent = run.agent(num_simulations=num_simulations)
-    player = agent_player(Builder.of(config), agent)
+    player = agent_player(Builder.of(config), run.agent(num_simulations=num_simulations))
+    return play_match(player, rival, make_game(config.env), games)
+
+
+def play_match(player: "Player", rival: "Player", game: Game, games: int) -> Result:
+    """Plays until this many games are distinct, and returns the summary for `player`."""
+    from muzero.evaluation.arena import MatchResult, draw_setups, play_games
+
     match = MatchResult([])
     for seed in range(MAX_ROUNDS):
         if (missing := games - len(match.distinct())) <= 0:
@@ -179,11 +184,15 @@ def against_reference(runs: RunDirs, games: int) -> Iterator[str]:
     """Yields each variant's points against the agent `reference` of its seed, with 95 % margins."""
     for (agent, seed), run_dir in runs.items():
         if agent != "reference" and (reference := runs.get(("reference", seed))):
-            report = _evaluate(run_dir, games, reference)
-            points = _points(report)
-            variance = report["win_rate"] + _halves(report) / 4 - points**2
-            margin = 1.96 * (variance / report["games"]) ** 0.5
-            yield f"{agent}_{seed}: {points:.0%} ± {margin:.0%} of {report['games']} distinct games"
+            yield f"{agent}_{seed}: {described(_evaluate(run_dir, games, reference))}"
+
+
+def described(report: Result) -> str:
+    """Describes the points of a match, with their 95 % margin."""
+    points = points_of(report)
+    variance = report["win_rate"] + _halves(report) / 4 - points**2
+    margin = 1.96 * (variance / report["games"]) ** 0.5
+    return f"{points:.0%} ± {margin:.0%} of {report['games']} distinct games"
 
 
 def against_all_checkpoints(runs: RunDirs, games: int) -> Iterator[str]:
@@ -196,7 +205,7 @@ def against_all_checkpoints(runs: RunDirs, games: int) -> Iterator[str]:
             exported.setdefault(run_dir, []).append(to)
     for run_dir, own in exported.items():
         others = [to for each in exported.values() for to in each if to != own[-1]]
-        points = {to: _points(_evaluate(run_dir, games, to)) for to in others}
+        points = {to: points_of(_evaluate(run_dir, games, to)) for to in others}
         worst = min(others, key=points.__getitem__)
         yield (
             f"{run_dir.name}: mean {mean(points.values()):.0%}, worst {points[worst]:.0%} "
@@ -213,7 +222,8 @@ def _evaluate(run_dir: Path, games: int, opponent: Path | None = None) -> Result
     return dict(json.loads(output.getvalue().splitlines()[-1]))
 
 
-def _points(report: Result) -> float:
+def points_of(report: Result) -> float:
+    """Returns the fraction of the points in a match's summary."""
     return float(report["win_rate"] + _halves(report) / 2)
 
 

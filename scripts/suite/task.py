@@ -106,6 +106,8 @@ class Task:
     """Scores random play, which is normalized to 0."""
     tournament: Callable[[RunDirs, int], Iterator[str]] | None = None
     """Plays matches of this many games between the finished runs, and yields lines to print."""
+    default_agents: tuple[str, ...] = ()
+    """Those that run if the command names none. Without them, all do."""
 
 
 class Job(NamedTuple):

@@ -13,6 +13,7 @@ from unittest.mock import patch
 import gymnasium
 
 import muzero
+from muzero.config.schema import Config
 from muzero.host.literal import quote
 from muzero.metrics import read_rows
 from muzero.runs import Run
@@ -65,6 +66,14 @@ class Trial:
             *(*env, *self.task.settings.split(), *own, "runtime.overlap=false"),
             *(f"seed={self.seed}", f"run_dir={quote(str(self.run_dir))}", *self.job.overrides),
         ]
+
+    def config(self, *own: str) -> Config:
+        """Returns the config that the trainer would choose for this budget, without training."""
+        from muzero.config.compose import Composer
+        from muzero.train.resolve.order import Resolver
+
+        resolver = Resolver()
+        return resolver.complete(resolver.adapt(Composer(self.settings(*self.budget(), *own))))
 
     def train(self, *own: str, callbacks: Sequence[muzero.Callback] = ()) -> Result:
         """Trains with `settings(*own)`, and returns the run's costs, curve and scores."""

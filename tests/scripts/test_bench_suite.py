@@ -135,18 +135,62 @@ def test_games_of_different_lengths_get_their_own_rows(tmp_path):
     assert "sets network=mlp" in make_results("--page", page, "--add", tmp_path)
 
 
-def test_open_spiel_table_has_the_longest_run_of_every_game(tmp_path):
-    page = tmp_path / "page.md"
-    page.write_text("<!-- generated: open_spiel -->\n\n")
+def controlled_table(directory, results):
+    page = directory / "page.md"
+    page.write_text("<!-- generated: controlled open_spiel -->\n\n")
     page.with_suffix(".jsonl").touch()
-    for name, points in (("2min/hex", 0.9), ("5min/hex", 0.6), ("2min/nim", 0.75)):
-        (tmp_path / name).mkdir(parents=True)
-        result = {"points": {"rollout:100": points}, "overrides": []}
-        result["command"] = f"bench_suite.py --episodes {10 if points == 0.6 else 40}"
-        (tmp_path / name / "learned_3.json").write_text(json.dumps(result))
-    assert make_results("--page", page, "--add", tmp_path) == ""
-    rows = "| At least 75 % | 1 | `nim` 75 (2 min) |\n| At least 50 % | 1 | `hex` 60 (10 games) |\n"
-    assert f"{rows}| No result | 35 | `amazons`, " in page.read_text()
+    for name, result in results.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / f"{name}.json").write_text(json.dumps(result | {"overrides": []}))
+    assert make_results("--page", page, "--add", directory) == ""
+    return page.read_text()
+
+
+WEAK = {"first_move": 0.1, "untrained": 0.25}
+STRONG = {"first_move": 0.2, "untrained": 0.0}
+
+
+def test_open_spiel_table_has_the_longest_run_of_every_game(tmp_path):
+    text = controlled_table(
+        tmp_path,
+        {
+            "2min/hex/learned_3": {"points": {"rollout:100": 0.6}},
+            "5min/hex/learned_3": {"points": {"rollout:100": 0.9}, "command": "--episodes 10"},
+        },
+    )
+    row = "| `hex` | 5 | 3 | learned | `rollout:100` | 90 % (10 games) |" + " not measured |" * 2
+    assert f"--- |\n{row}\n| `amazons`, " in text
+    assert "| not run |" in text and "| 0 of 1 games |" in text
+
+
+def test_only_points_against_an_opponent_that_beats_the_controls_count(tmp_path):
+    ladder = {"rollout:100": WEAK, "rollout:1000": STRONG}
+    own = {"points": {"rollout:100": 1.0, "rollout:1000": 0.75}, "controls": ladder}
+    good = {"points": {"rollout:100": 0.9}}
+    text = controlled_table(
+        tmp_path,
+        {
+            "9min/go/learned_3": good,
+            "5min/go/muzero_3": own | {"dynamics": "rules"},
+            "5min/hex/learned_3": good,
+            "5min/hex/controls_3": {"controls": ladder},
+            "5min/nim/learned_3": good,
+            "5min/nim/controls_3": {"controls": {"rollout:100": STRONG}},
+            "5min/pig/muzero_3": good | {"dynamics": "learned", "controls": {"rollout:100": WEAK}},
+            "5min/y/muzero_3": good | {"dynamics": "rules"},
+            "5min/y/controls_3": {"controls": {"rollout:100": STRONG}},
+        },
+    )
+    assert text.splitlines()[4:9] == [
+        "| `go` | 5 | 3 | rules | `rollout:1000` | 75 % | 20 % | 0 % |",
+        "| `hex` | 5 | 3 | learned | `rollout:100` is too weak; needs `rollout:1000` | 90 % | 10 % "
+        "| 25 % |",
+        "| `nim` | 5 | 3 | learned | `rollout:100` | 90 % | 20 % | 0 % |",
+        "| `pig` | 5 | 3 | learned | `rollout:100` is too weak | 90 % | 10 % | 25 % |",
+        "| `y` | 5 | 3 | rules | `rollout:100` | 90 % | not measured | not measured |",
+    ]
+    assert "| 2 of 5 games |" in text
+    assert "20 % and 0 % against rollout:1000" in (tmp_path / "runs.md").read_text()
 
 
 def test_runner_results_of_games_and_seats_are_recorded(tmp_path):
