@@ -317,6 +317,8 @@ class EvaluationConfig:
     """
     exhaustive: bool = False
     """For small games, also compute `optimal_move_rate` and `losing_lines` over all positions."""
+    allow_unfit: bool = False
+    """Ignore `opponents` and `exhaustive`, with a warning, if the task does not support them."""
     max_episode_steps: int | None = limited(None, AT_LEAST_1)
     """Truncate evaluation episodes after this many steps; null uses the environment's limit."""
     env_kwargs: dict[str, Any] = field(default_factory=dict)

@@ -56,6 +56,7 @@ INTERNAL = {
     "network": "compatibility advantage_rank reward_unit brightness_unit other_sprites_weight "
     "reward_weight end_weight",
     "graph": "*",
+    "evaluation": "allow_unfit",
     "reanalyze": "temperature imagined_*",
 }
 """Constants of the methods, and what only stored runs need. No page lists them."""

@@ -68,6 +68,7 @@ def migrate(saved: Mapping[str, Any], source: Path, header: Sequence[str] = ()) 
     settings = {name: value for name, value in saved.items() if name != VERSION_KEY}
     settings = _with_stored_defaults({"explicit": _named_in(header)} | settings)
     _drop_removed(settings, source)
+    _allow_unfit_evaluation(settings["evaluation"])
     translate_env(settings["env"])
     translate_network(settings["network"], settings["env"])
     settings["env"]["interface"] = migrate_interface(
@@ -122,6 +123,12 @@ def _with_stored_defaults(settings: Settings) -> Settings:
             raise ValueError(f"{name} is {section!r} instead of a section with settings")
         filled[name] = defaults | table.get(f"{name}={section.get('kind')}", {}) | section
     return filled
+
+
+def _allow_unfit_evaluation(evaluation: Settings) -> None:
+    """Lets a run resume with opponents that its task cannot have, which used to be ignored."""
+    has_others = evaluation["opponents"] not in ([], ["random"])
+    evaluation.setdefault("allow_unfit", bool(has_others or evaluation["exhaustive"]))
 
 
 def _drop_removed(settings: Settings, source: Path) -> None:

@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from muzero.config.algorithms import algorithm_of
-from muzero.config.differences import differences
 from muzero.config.environments import GymConfig
 from muzero.config.new_run import new_run_command
 from muzero.config.schema import Config
@@ -65,7 +64,7 @@ def prepare(config: Config) -> "Runtime":
     if (config := with_whole_simulators(wanted, spec)) is not wanted:
         builder = Builder.of(config)
     if unfit := unfit_settings(for_evaluation(builder)):
-        if checkpoint is None or _changes_opponents(checkpoint, config):
+        if not config.evaluation.allow_unfit:
             raise ValueError(unfit)
         logger.warning(unfit)
     if config.evaluation.games > 0 and config.runtime.kind == "ray":
@@ -140,12 +139,6 @@ def _check_opponents(config: Config) -> None:
         game = make_game(config.env)
         for name in doubtful:
             make_opponent(name, game, engine_timeout=timeout)
-
-
-def _changes_opponents(checkpoint: "Checkpoint", config: Config) -> bool:
-    """Whether a resume changes them. Earlier releases saved unfit ones, and ignored those."""
-    changed = {each.name for each in differences(checkpoint.json("config"), config)}
-    return not changed.isdisjoint({"evaluation.opponents", "evaluation.exhaustive"})
 
 
 def _further_targets(checkpoint: "Checkpoint", builder: "Builder") -> str | None:

@@ -108,6 +108,7 @@ ELSEWHERE = {
     "LearnerConfig.ownership_loss_weight",  # with env.ownership: test_ownership
     "RuntimeConfig.cores",  # before the run is made: test_sizes
     "RuntimeConfig.gpus",
+    "EvaluationConfig.allow_unfit",  # before the run is made: migration/test_spellings
     "RuntimeConfig.kind",  # there is one runtime
     "RuntimeConfig.memory_limit_gb",  # before the run is made: test_memory
     "GymConfig.channels",  # for images: envs/gym/test_frames

@@ -9,8 +9,10 @@ import pytest
 
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
+from muzero.config.store import load_config, plain_settings
 from muzero.envs.gym.adapter import Row
 from muzero.migration.settings import migrate, migrate_card, with_version
+from muzero.train.preparation import prepare
 from muzero.train.resolve.order import complete
 
 PARTS = json.dumps({"spec": {"observation_parts": [["a", [3, 8, 8]], ["b", [2]]]}})
@@ -117,3 +119,18 @@ def test_replaced_spelling_is_rejected_with_the_current_one(command, advice):
 @pytest.mark.parametrize(("network", "transition"), [("mlp", "codes"), ("mlp_frames", "frames")])
 def test_network_preset_replaces_the_transition_of_an_environment_preset(network, transition):
     assert compose(["env=2048", f"network={network}"]).network.transition == transition
+
+
+def test_only_a_stored_run_keeps_opponents_that_its_task_cannot_have(tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr("muzero.runtime.launch.make_runtime", lambda *_: None)
+    monkeypatch.setattr("mcts.precompile.compile_in_background", lambda *_: None)
+    config = compose(["experiment=cartpole", "evaluation.opponents=[perfect]"])
+    with pytest.raises(ValueError, match="has one player, and no opponents"):
+        prepare(config)
+
+    saved = plain_settings(config)
+    del saved["evaluation"]["allow_unfit"]
+    (tmp_path / "config.yaml").write_text(json.dumps(saved))
+    prepare(load_config(tmp_path))
+    assert "has one player, and no opponents" in caplog.text
+    assert not migrate({}, Path())["evaluation"]["allow_unfit"]
