@@ -6,6 +6,7 @@ built, in `muzero.network.checks`.
 
 import math
 from collections.abc import Iterator
+from typing import Any
 
 from muzero.config.algorithms import algorithm_problems
 from muzero.config.checks import layouts
@@ -23,31 +24,13 @@ from muzero.config.schema import Config
 from muzero.config.supports import fit_supports, transform
 
 
-def check(
-    config: Config,
-    *,
-    num_players: int | None = None,
-    return_bounds: tuple[float, float] | None = None,
-    max_episode_steps: int | None = None,
-    turn_order: str | None = None,
-    has_action_rows: bool | None = None,
-) -> None:
-    """Rejects an invalid config.
-
-    The keyword arguments describe the environment, as in `EnvSpec`. Checks that need an omitted one
-    are skipped.
+def check(config: Config, **known: Any) -> None:
+    """Rejects an invalid config. Checks that need `Facts` other than the `known` are skipped.
 
     Raises:
         ValueError: Lists all problems, one per line.
     """
-    facts = Facts(
-        num_players=num_players,
-        return_bounds=return_bounds,
-        max_episode_steps=max_episode_steps,
-        turn_order=turn_order,
-        has_action_rows=has_action_rows,
-    )
-    found = problems(config, facts)
+    found = problems(config, Facts(**known))
     if len(found) == 1:
         raise ValueError(str(found[0]))
     if found:
