@@ -63,8 +63,8 @@ def config_groups() -> Mapping[str, Sequence[str]]:
 
 def listed_groups() -> Mapping[str, Sequence[str]]:
     """Returns the groups and options that the help lists. Recipes use further networks."""
-    networks = ("mlp", "resnet", "resnet_atari", "board", "grid", "table", "sprites", "custom")
-    return {**config_groups(), "network": networks}
+    layouts = ("board", "counts", "grid", "table", "sprites")
+    return {**config_groups(), "network": ("mlp", "resnet", "resnet_atari", *layouts, "custom")}
 
 
 def first(*values: Any) -> Any:

@@ -43,7 +43,7 @@ def test_the_adapter_may_be_left_out() -> None:
         ),
         (
             "network=big",
-            "there are mlp, resnet, resnet_atari, board, grid, table, sprites, custom$",
+            "there are mlp, resnet, resnet_atari, board, counts, grid, table, sprites, custom$",
         ),
         ("hex", "'hex' is neither a choice nor a setting; write experiment=hex"),
         (

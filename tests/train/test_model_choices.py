@@ -60,7 +60,7 @@ def test_new_run_warns_about_inherited_scales(caplog):
 
 
 def test_help_lists_only_the_main_network_presets():
-    assert " mlp, resnet, resnet_atari, board, grid, table, sprites, custom\n" in choices()
+    assert " mlp, resnet, resnet_atari, board, counts, grid, table, sprites, custom\n" in choices()
 
 
 @pytest.mark.slow
