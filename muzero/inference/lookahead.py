@@ -152,6 +152,7 @@ class Lookahead:
         reward = moves.padded(paid, 0.0)
         best = reward.max(axis=1, keepdims=True)
         wins: BoolArray = (reward >= winning) & (reward >= best * (1.0 - ROUNDING))
+        wins &= ~results.is_sampled[:, None]  # a gamble may have won in every draw
         if not settings.win_is_highest:
             estimate = moves.padded(results.qvalues(), -np.inf).max(axis=1, keepdims=True)
             wins &= estimate <= best + ESTIMATE_MARGIN * settings.winning_return
