@@ -66,7 +66,7 @@ def test_every_option_composes(number: int) -> None:
         chosen |= {"env": "gym", "league": "off", "search": "gumbel"}
     config = compose([part for group, option in chosen.items() for part in choose(group, option)])
     assert isinstance(config, Config)
-    kind = chosen["network"].partition("_")[0]
+    kind = chosen["network"].partition("_")[0].replace("counts", "mlp")
     assert config.network.kind == (
         kind if kind in ("mlp", "table", "sprites", "custom") else "resnet"
     )
