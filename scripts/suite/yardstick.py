@@ -28,7 +28,7 @@ LADDER = ("rollout:100", "rollout:1000", "rollout:10000")
 """Each costs about ten times as much as the one before."""
 WEAK_POINTS = 0.25
 CONTROL_GAMES = 20
-MAX_SECONDS = 30.0
+MAX_SECONDS = 120.0
 """The ladder ends after a rung whose cheapest match took more CPU time than this."""
 
 

@@ -30,7 +30,7 @@ def suite(monkeypatch):
         ([0.25, 0.1], [0.0, 0.0], 1, 2),
         ([0.0, 0.0, 0.0], [1.0, 0.5, 0.2], 1, 3),
         ([0.5, 0.5, 0.5], [0.5, 0.5, 0.5], 1, 3),
-        ([1.0, 1.0], [0.0, 0.0], 4, 2),  # the third would take 400 seconds
+        ([1.0, 1.0], [0.0, 0.0], 13, 2),  # the third would take 1,300 seconds
     ],
 )
 def test_ladder_ends_at_the_first_opponent_that_beats_both_controls(
