@@ -73,6 +73,16 @@ class Model(NamedTuple):
     """Whether it supports structured observations with an image."""
 
 
+class Hypothesis(NamedTuple):
+    """A layout whose evidence is not decisive, so that a run may race it against another."""
+
+    layout: str
+    rival: str
+    """The layout that needs no such evidence."""
+    doubt: str
+    """A clause that says what is missing."""
+
+
 class Match(NamedTuple):
     """A layout that fits a task."""
 
@@ -83,6 +93,7 @@ class Match(NamedTuple):
     """Whether a later layout that clearly fits is preferred."""
     evidence: str | None = None
     """Replaces the layout's summary in the log."""
+    hypothesis: Hypothesis | None = None
 
 
 class Choosing(Protocol):

@@ -11,7 +11,7 @@ import numpy as np
 from muzero.config.checks.single import field_problems
 from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, limited
 from muzero.envs.symmetry import Symmetries
-from muzero.layouts.base import BaseLayout
+from muzero.layouts.base import BaseLayout, Hypothesis
 from muzero.layouts.plain import to_plain
 from muzero.layouts.registry import all_layouts, as_entry
 
@@ -73,6 +73,8 @@ class TaskDescription(Properties):
     pays_outcomes: bool = False
     """Whether the only rewards were one amount for a win and its negative for a loss."""
     found: BaseLayout | None = None
+    hypothesis: Hypothesis | None = None
+    """Set if random play leaves a choice between two layouts, of which `found` is the likelier."""
     misfits: tuple[str, ...] = ()
     """Without a layout, why each that was tried does not fit."""
     symmetries: Symmetries | None = None

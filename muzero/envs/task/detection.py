@@ -111,7 +111,7 @@ def select_layout(sample: Sample, wanted: str) -> Match | list[str]:
     if not possible:
         return [_joined(unfit.values()) or f"it is not for {sample.spec.num_players} player(s)"]
 
-    doubtful = []
+    doubtful: list[Match] = []
     reasons = []
     for layout in [each for each in possible if each.declarable in sample.declared] or possible:
         found = layout.detect(sample)
@@ -119,6 +119,8 @@ def select_layout(sample: Sample, wanted: str) -> Match | list[str]:
             reasons.append(found)
         elif found.is_doubtful:
             doubtful.append(found)
+        elif doubtful and (hypothesis := doubtful[0].hypothesis):
+            return _with_advice(found._replace(hypothesis=hypothesis), [hypothesis.doubt], sample)
         else:
             return _with_advice(found, reasons, sample)
     if doubtful:

@@ -288,7 +288,7 @@ def _game(sample: Sample, wanted: str) -> tuple[Match | list[str], dict[str, Any
 def _with_match(task: TaskDescription, match: Match | list[str]) -> TaskDescription:
     if not isinstance(match, Match):
         return _with(replace(task, misfits=tuple(match)), "layout", "none", ", and ".join(match))
-    task = replace(task, found=match.layout, **match.properties)
+    task = replace(task, found=match.layout, hypothesis=match.hypothesis, **match.properties)
     return _with(task, "layout", match.layout.name, match.evidence or match.layout.summary)
 
 

@@ -18,6 +18,8 @@ MIN_HITS = 0.6
 """Fraction of the moves that must change their action's square. Some pass, or move it away."""
 MIN_ADVANTAGE = 0.3
 """By how much that fraction must exceed the one of random squares."""
+STANDARD_ERRORS = 4.0
+"""An action loses its square if its own hits fall short of `MIN_HITS` by this many."""
 MAX_MOVE_KINDS = 4
 """Most variants of a move between two squares, such as with and without a capture."""
 
@@ -43,6 +45,10 @@ class Moves(NamedTuple):
     actions: IndexArray
     changed: BoolArray
 
+    def hits_of(self, layout: ActionLayout) -> BoolArray:
+        """Returns `[T]` whether each move changed a square that its action has for its player."""
+        return np.where(self.players == 0, *map(self.hits, layout.squares))
+
     def hits(self, squares: IndexArray) -> BoolArray:
         """Returns `[T]` whether each move changed one of its action's squares `[A, M]`."""
         own, last = squares[self.actions], self.changed.shape[1] - 1
@@ -53,8 +59,7 @@ class Moves(NamedTuple):
 
 def hit_rate(layout: ActionLayout, moves: Moves) -> float:
     """Returns the fraction of the moves that changed their action's square."""
-    first, second = map(moves.hits, layout.squares)
-    return float(np.where(moves.players == 0, first, second).mean())
+    return float(moves.hits_of(layout).mean())
 
 
 def is_verified(layout: ActionLayout, moves: Moves) -> bool:
@@ -85,7 +90,38 @@ def numbered_layout(height: int, width: int, num_actions: int, moves: Moves) -> 
         rate = hit_rate(layout, moves)
         if rate > most and is_verified(layout, moves):
             best, most = layout, rate
-    return best
+    return best and with_reliable_squares(best, moves)
+
+
+def with_reliable_squares(layout: ActionLayout, moves: Moves) -> ActionLayout:
+    """Takes its square from each action that does not reliably change it.
+
+    An action that was played too rarely to tell is judged together with the others of its option.
+    """
+    size = moves.changed.shape[1]
+    num_actions = len(layout.options)
+    hits = np.bincount(moves.actions[moves.hits_of(layout)], minlength=num_actions)
+    # A move that fails, and so changes nothing, does not show that its square is another one.
+    is_trial = moves.changed.any(1) | (hits[moves.actions] == 0)
+    is_trial &= layout.squares[0, moves.actions, 0] < size
+    trials = np.bincount(moves.actions[is_trial], minlength=num_actions)
+
+    options = np.unique(layout.options, return_inverse=True)[1]
+    pooled = (np.bincount(options, each)[options] for each in (hits, trials))
+    is_confirmed = hits >= MIN_HITS * np.maximum(trials, 1)
+    is_dropped = (_falls_short(hits, trials) | _falls_short(*pooled)) & ~is_confirmed
+    return layout._replace(squares=np.where(is_dropped[:, None], size, layout.squares))
+
+
+def _falls_short(hits: IndexArray, trials: IndexArray) -> BoolArray:
+    error = np.sqrt(MIN_HITS * (1.0 - MIN_HITS) * trials)
+    return np.less(hits, MIN_HITS * trials - STANDARD_ERRORS * error)
+
+
+def without_squares(size: int, num_actions: int) -> ActionLayout:
+    """Returns the layout in which no action has a square."""
+    squares = np.full((2, num_actions, 1), size)
+    return ActionLayout(squares, np.zeros(num_actions, np.int64), "not played on a square")
 
 
 def _numberings(

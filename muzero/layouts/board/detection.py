@@ -25,7 +25,7 @@ from muzero.envs.task.detection import Sample
 from muzero.envs.task.games import Games, play_games, with_rare_actions
 from muzero.envs.task.passes import hides_state, passes_to_end
 from muzero.layouts.arrays import MAX_FLAT_SIDE, MIN_SIDE, aligned, arrays_of
-from muzero.layouts.base import Match
+from muzero.layouts.base import Hypothesis, Match
 from muzero.layouts.board import action_layouts
 from muzero.layouts.board.action_layouts import ActionLayout, Moves
 from muzero.layouts.board.destinations import find_destinations
@@ -43,6 +43,7 @@ from muzero.layouts.board.planes import (
     with_constants,
 )
 from muzero.layouts.board.symmetries import find_symmetries, why_untested
+from muzero.layouts.counts.layout import Counts
 
 if TYPE_CHECKING:
     from muzero.layouts.board.layout import Board
@@ -54,7 +55,11 @@ CLEARLY_MORE_HITS = 0.05
 CLEARLY_BETTER = 0.15
 """By this much, the hit rate of effects has to exceed that of a usual numbering."""
 MIN_EXPLAINED = 0.8
-"""Fraction of all changes that effects have to explain before a vector counts as a board."""
+"""Fraction of all changes that effects have to explain before a vector is likely a board."""
+DECISIVE_MOVES = 0.75
+"""Fraction of the random moves that must have a square for a board to be certain. The others may be
+passes, or drops from a reserve.
+"""
 MAX_PLANES = 128
 MAX_SQUARES = 6_400
 """The transition has a table of all pairs of squares, which takes 330 MB at this size."""
@@ -82,6 +87,16 @@ class _Reading(NamedTuple):
         return round(self.hit_rate * self.observed.explained**0.5, 1), -self.observed.reach
 
 
+class _Readings(NamedTuple):
+    """The ways to read a game's frames as a board."""
+
+    likely: list[_Reading]
+    doubtful: list[_Reading]
+    """The board network can read these too, but a run uses one only if it wins a race."""
+    is_folded: bool
+    """Whether the axes are guessed, because the game gives its squares as a list."""
+
+
 def detect(sample: Sample, kind: type[Board]) -> Match | str:
     """Describes a game with two players and discrete actions. The result is deterministic.
 
@@ -92,9 +107,9 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
     env = sample.env
     games = sample.games
     readings = _readings(sample)
-    if not readings:
+    if not (candidates := readings.likely or readings.doubtful):
         return _why_no_board(sample)
-    planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.rank)
+    planes, handover, layout, rate, _ = max(candidates, key=lambda reading: reading.rank)
     if planes.height * planes.width > MAX_SQUARES:
         raise ValueError(
             f"{config.name}: the board has {planes.height}x{planes.width} squares, but the limit "
@@ -140,6 +155,8 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
         if num_symmetries > 1
         else "no symmetry but the identity",
     ]
+    if board.num_unplaced_actions:
+        evidence.insert(2, f"{board.num_unplaced_actions} action(s) without a square")
     if not view.is_identity:
         evidence.append("player 1 sees it with the sides swapped")
     properties = {
@@ -148,17 +165,37 @@ def detect(sample: Sample, kind: type[Board]) -> Match | str:
         "num_frames": num_frames,
         "changes_regions": _changes_regions(planes, boards[games.continued], moves, layout),
     }
-    return Match(board, properties, evidence="; ".join(evidence))
+    doubt = _doubt(sample, readings, board)
+    hypothesis = Hypothesis(kind.name, Counts.name, doubt) if doubt else None
+    return Match(board, properties, not readings.likely, "; ".join(evidence), hypothesis)
 
 
-def _readings(sample: Sample) -> list[_Reading]:
-    """Returns each arrangement of a frame in which the actions have squares."""
+def _doubt(sample: Sample, readings: _Readings, board: Board) -> str | None:
+    """Returns why a board is not certain, or None.
+
+    It is certain if the game itself gave it two axes, and most moves are played on its squares.
+    """
+    if sample.is_named or action_layouts.ATTRIBUTE in sample.declared:
+        return None
+    if not readings.likely:
+        return _why_no_board(sample)
+    if readings.is_folded:
+        return f"its {board.height}x{board.width} squares were folded from a list of numbers"
+    fraction = (board.squares[0, sample.games.actions, 0] < board.num_cells).mean()
+    if fraction < DECISIVE_MOVES:
+        return f"only {fraction:.0%} of random moves are played on a square"
+    return None
+
+
+def _readings(sample: Sample) -> _Readings:
+    """Returns the arrangements of a frame, each with the squares of the actions."""
     config = sample.config.env
     spec = sample.env.spec
     games = sample.games
     declared = sample.declared.get(action_layouts.ATTRIBUTE)
     arrays = arrays_of(config) if isinstance(config, GymConfig) else []
     shapes, known = _known_board(config)
+    is_folded = shapes is None and len(spec.frame_shape) != 3 and aligned(arrays, 0) is None
     has_axes = len(spec.frame_shape) == 3 or any(each.entries.ndim == 3 for each in arrays)
     if shapes is not None:
         size = games.frames.shape[1] - prod(spec.frame_shape[1:])  # without the player
@@ -177,7 +214,7 @@ def _readings(sample: Sample) -> list[_Reading]:
             "or remove the declaration"
         )
     if not len(games.continued):
-        return []
+        return _Readings([], [], is_folded)
 
     all_planes = [split_levels(each, games.frames, arrays) for each in shapes]
     handovers = [
@@ -186,16 +223,21 @@ def _readings(sample: Sample) -> list[_Reading]:
         if len(planes.is_binary) <= MAX_PLANES or len(spec.frame_shape) == 3
     ]
     numbered = [_numbered(config.name, *each, games, declared, known) for each in handovers]
-    readings = [each for each in numbered if each is not None]
-    is_settled = any(each.rank[0] >= 1.0 for each in readings) or known or declared is not None
+    likely = [each for each in numbered if each is not None]
+    readings = _Readings(likely, [], is_folded)
+    is_settled = any(each.rank[0] >= 1.0 for each in likely) or known or declared is not None
     if is_settled or not handovers or not (has_axes or arrays):
         return readings
     more = with_rare_actions(sample.env, games)
     least_explained = 0.0 if has_axes else MIN_EXPLAINED
-    for each in handovers:
-        reading = _observed(*each, more)
-        if reading and reading.observed and reading.observed.explained >= least_explained:
-            readings.append(reading)
+    for planes, handover in handovers:
+        reading = _observed(planes, handover, more)
+        if reading and reading.observed:
+            is_likely = reading.observed.explained >= least_explained
+            (readings.likely if is_likely else readings.doubtful).append(reading)
+        elif not is_folded and max(planes.height, planes.width) <= MAX_SIDE:
+            layout = action_layouts.without_squares(planes.height * planes.width, spec.num_actions)
+            readings.doubtful.append(_Reading(planes, handover, layout, 0.0))
     return readings
 
 
@@ -394,7 +436,9 @@ def _board(
     is_shared = (layout.squares[0] == layout.squares[1]).all()
     if options.any() and is_shared and (squares[0] != squares[1]).any():
         options[1] += options.max() + 1  # a direction means another one on the mirrored board
-    options[:, ~is_placed] = options[:, is_placed].max() + 1 + np.arange((~is_placed).sum())
+    options[:, ~is_placed] = (
+        options[:, is_placed].max(initial=0) + 1 + np.arange((~is_placed).sum())
+    )
     return kind(
         height=planes.height,
         width=planes.width,

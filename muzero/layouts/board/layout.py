@@ -104,8 +104,8 @@ class Board(GameLayout):
 
     @property
     def num_square_options(self) -> int:
-        """The number of options that are played on a square."""
-        return int(self.options[self.squares[..., 0] < self.height * self.width].max()) + 1
+        """The number of options that are played on a square; at least 1."""
+        return int(self.options[self.squares[..., 0] < self.num_cells].max(initial=0)) + 1
 
     @property
     def num_unplaced_actions(self) -> int:
