@@ -2,6 +2,7 @@
 
 import json
 import sys
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
@@ -28,10 +29,10 @@ def main() -> None:
         hydra_main(dry.show, arguments, dry.complete, dry.adapt, is_preview=True)
     else:
         resolver = Resolver(joins_cluster=True)
-        hydra_main(train, arguments, resolver.complete, resolver.adapt)
+        hydra_main(partial(train, resolver=resolver), arguments, resolver.complete, resolver.adapt)
 
 
-def train(config: Config) -> float | None:
+def train(config: Config, resolver: Resolver | None = None) -> float | None:
     """Runs training to the end and returns the objective for sweeps.
 
     The objective is the last evaluation's mean score, or its mean win rate with draws counted as
@@ -50,7 +51,7 @@ def train(config: Config) -> float | None:
     from muzero.runtime.periodic_evaluation.evaluator import objective
     from muzero.runtime.signals import was_asked_to_end
 
-    runtime, run_dir = prepare(config), Path(config.run_dir)
+    runtime, run_dir = prepare(config, resolver), Path(config.run_dir)
     try:
         metrics = runtime.train()
     except (CheckpointError, ChildDied, FleetStalled, RoleFailed, TrainingDiverged) as error:

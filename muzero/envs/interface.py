@@ -48,6 +48,8 @@ PROBE_STEPS = "probe_steps"
 """The steps of random play that count against `replay.max_env_steps`."""
 FALLBACKS = "fallbacks"
 """What the run does without, each with its cause and its remedy, for the summary."""
+RACE = "race"
+"""The result of a race between two layouts: its `summary`, its figures, and any `minutes` of it."""
 NO_CHANCE = "assumes_no_chance"
 """Present while a run relies on that guess: the roles whose graph search it chose because of it."""
 MAY_SEE_SECRETS = "may_see_secrets"
@@ -73,6 +75,18 @@ def selfplay_budget(config: Config) -> int | None:
     """Returns the part of `replay.max_env_steps` that the probe has left for self-play."""
     budget = config.replay.max_env_steps
     return budget and budget - int(saved_interface(config.env).get(PROBE_STEPS, 0))
+
+
+def training_minutes(config: Config) -> float | None:
+    """Returns the part of `runtime.minutes` that a race has left for training."""
+    minutes = config.runtime.minutes
+    return minutes and minutes - float(saved_interface(config.env).get(RACE, {}).get("minutes", 0))
+
+
+def race_summary(config: EnvConfig) -> str | None:
+    """Returns the result of the race that chose the run's layout, if it had one."""
+    summary: str | None = saved_interface(config).get(RACE, {}).get("summary")
+    return summary
 
 
 def with_interface(config: AnyConfig, **entries: Any) -> AnyConfig:

@@ -6,6 +6,7 @@ from functools import cached_property
 from html import escape
 from pathlib import Path
 
+from muzero.envs.interface import race_summary
 from muzero.host.durable import replace_file
 from muzero.report import sections
 from muzero.report.curves import LEARNER_STEP, SECONDS, curves, draw
@@ -89,6 +90,7 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
     said = escape(verdict(config, table, run_dir=name)) if config else ""
     random = random_score(config) if config else None
     level = random.mean if random else None
+    race = escape(race_summary(config.env) or "") if config else ""
     changes = changes_of(run_dir, int(newest.get("learner_step") or 0))
     body = [
         f"<p class=faint>{escape(str(name))}</p>",
@@ -101,6 +103,7 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
         learning_curves({x: draw(curves(table, x, level), x) for x in (LEARNER_STEP, SECONDS)}),
         sections.section("Game viewer", _STEPPER) if games else "",
         sections.section("The learned model", sections.changes(changes) + diagnosis_html(run_dir)),
+        sections.section("The race between two layouts", race and f"<p>{race}</p>"),
         sections.section("League", sections.table(HEADER, league_of(run_dir, config))),
         sections.section("Where the time went", sections.times(table)),
         sections.section("Settings", sections.settings(settings)),

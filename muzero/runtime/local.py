@@ -203,6 +203,11 @@ class LocalRuntime(Runtime):
         """Self-play counters since the start of the run."""
         return self._totals
 
+    def rehearse(self) -> None:
+        """Trains to the last step, without logs, evaluations, checkpoints or revised settings."""
+        while self._is_learning:
+            self._advance()
+
     def close(self) -> None:
         """Releases the run's resources, after finishing any background save."""
         self._held.close()

@@ -52,6 +52,7 @@ class DryRun:
             ValueError: The settings do not suit the environment, or a saved run cannot take them.
         """
         from muzero.runtime.assembly.components import Builder  # slow to import
+        from muzero.train.race import plan_race
         from muzero.train.summary import aligned, plan, summary
 
         if config.resume:
@@ -70,6 +71,8 @@ class DryRun:
         described = summary(builder, network) | plan(builder)
         described["algorithm"] += f" ({chosen.reason})"
         lines = [aligned(described)]
+        if race := plan_race(self._resolver, config):
+            lines += ["", *textwrap.wrap(race.text, _WIDTH, break_on_hyphens=False)]
         for choice in self._choices:
             own = {k: x for k, x in self._values.items() if self._set_by.get(k) == choice}
             reason = "the algorithm's preset sets them" if choice.algorithm else choice.reason

@@ -69,7 +69,7 @@ def train(
             config = resolver.complete(config)
             start.clear()
             save_config(config, run_dir, header=shlex.join(["muzero-train", *settings]))
-            return _train(config, settings, listeners)
+            return _train(config, settings, listeners, resolver)
     except BaseException:
         start.roll_back()
         raise
@@ -82,10 +82,12 @@ def _resume(run_dir: Path, config: Config, settings: Sequence[str], callbacks: C
         return _train(config, settings, callbacks)
 
 
-def _train(config: Config, settings: Sequence[str], callbacks: Callbacks) -> Run:
+def _train(
+    config: Config, settings: Sequence[str], callbacks: Callbacks, resolver: Resolver | None = None
+) -> Run:
     for warning in warnings(config, overrides=settings):
         logger.warning(warning)
-    runtime = prepare(config)
+    runtime = prepare(config, resolver)
     try:
         runtime.train(callbacks)
     except Exception as error:

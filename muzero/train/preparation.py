@@ -11,6 +11,7 @@ from muzero.config.new_run import new_run_command
 from muzero.config.schema import Config
 from muzero.config.store import CONFIG_FILE, history, save_changes
 from muzero.config.validate import check
+from muzero.envs.interface import training_minutes
 from muzero.envs.registry import has_two_players, make_game
 from muzero.host.advice import advice_of
 from muzero.host.engine_command import PREFIXES, PYTHON, is_gnubg
@@ -24,12 +25,16 @@ if TYPE_CHECKING:
     from muzero.envs.base import EnvSpec
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.launch import Runtime
+    from muzero.train.resolve.order import Resolver
 
 logger = logging.getLogger(__name__)
 
 
-def prepare(config: Config) -> "Runtime":
+def prepare(config: Config, resolver: "Resolver | None" = None) -> "Runtime":
     """Builds the runtime for `config` and logs a summary of the run.
+
+    Args:
+        resolver: That of a new run. If it has left the layout uncertain, a race may change it.
 
     Raises:
         ValueError: The run cannot start or resume with these settings.
@@ -47,6 +52,7 @@ def prepare(config: Config) -> "Runtime":
         unfit_settings,
     )
     from muzero.runtime.players import follow_checkpoint
+    from muzero.train.race import plan_race, race
     from muzero.train.summary import aligned, summary
     from muzero.train.whole_simulators import with_whole_simulators
 
@@ -67,12 +73,17 @@ def prepare(config: Config) -> "Runtime":
         if not config.evaluation.allow_unfit:
             raise ValueError(unfit)
         logger.warning(unfit)
-    if config.evaluation.games > 0 and config.runtime.kind == "ray":
+    plan = plan_race(resolver, config) if resolver else None
+    if config.evaluation.games > 0 and (config.runtime.kind == "ray" or (plan and plan.races)):
         _check_opponents(config)
     if checkpoint is not None:
         _check_resume(checkpoint, builder, run_dir)
     check_for_task(config, spec)
     check_custom_network(builder)
+    if resolver and plan:
+        logger.info("%s", plan.text)
+        if plan.races:
+            return prepare(race(resolver, config))
     network = builder.network()
     files = {"run": f"{run_dir} (settings in config.yaml, their reasons in train.log)"}
     logger.info("%s", aligned(summary(builder, network) | files))
@@ -126,7 +137,7 @@ def _precompile(config: Config) -> None:
 
 
 def _check_opponents(config: Config) -> None:
-    """Creates the opponents that may fail, since a fleet would not before its first evaluation."""
+    """Creates the opponents that may fail, which a race or a fleet would otherwise delay."""
     names = config.evaluation.opponents
     timeout = config.evaluation.engine_timeout_seconds
     kinds: tuple[str, ...] = (*PREFIXES, PYTHON)
@@ -221,7 +232,8 @@ def _check_resume(checkpoint: "Checkpoint", builder: "Builder", run_dir: Path) -
         logger.info(
             "continuing from learner step %d, for %g minutes in total", checkpoint.step, minutes
         )
-        if checkpoint.json("learner_state").get("seconds", 0.0) >= 60 * minutes:
+        limit = training_minutes(builder.config) or 0.0
+        if checkpoint.json("learner_state").get("seconds", 0.0) >= 60 * limit:
             # A user who repeats the same number probably means that many more minutes.
             logger.info(
                 "the run has used up its time: runtime.minutes=%g trains it for as long again",

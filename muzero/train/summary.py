@@ -3,7 +3,7 @@
 from muzero.config.algorithms import algorithm_of
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config, EvaluationConfig, SelfPlayConfig
-from muzero.envs.interface import FALLBACKS, saved_interface
+from muzero.envs.interface import FALLBACKS, race_summary, saved_interface
 from muzero.network.base import MuZeroNetwork
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.gpus import evaluator_gpus, plan_gpus
@@ -21,6 +21,8 @@ def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
     lines = {"task": f"{spec.name}: {actions}, observation {list(spec.observation_shape)}"}
     if spec.state_layout is not None:
         lines["layout"] = spec.state_layout.summary
+    if race := race_summary(config.env):
+        lines["race"] = race
     lines["algorithm"] = _algorithm(config)
     lines["search"] = _search(config)
     if fallbacks := saved_interface(config.env).get(FALLBACKS):

@@ -104,10 +104,10 @@ class Shuffled(Row):
 class Table(Draft):
     """The two lists are the rows of one array."""
 
-    observation_space = spaces.Dict(hands=codes(0, 1, 2, 36))
+    observation_space = spaces.Dict(hands=codes(0, 1, 2, 36), taken=codes(0, 12))
 
     def see(self):
-        return {"hands": self.hands.copy()}
+        return {"hands": self.hands.copy(), "taken": np.array(self.hands.sum(), np.int8)}
 
 
 for each in (Choices, Row, Draft, Shuffled, Table):

@@ -436,9 +436,8 @@ def _board(
     is_shared = (layout.squares[0] == layout.squares[1]).all()
     if options.any() and is_shared and (squares[0] != squares[1]).any():
         options[1] += options.max() + 1  # a direction means another one on the mirrored board
-    options[:, ~is_placed] = (
-        options[:, is_placed].max(initial=0) + 1 + np.arange((~is_placed).sum())
-    )
+    first_unplaced = options[:, is_placed].max(initial=0) + 1
+    options[:, ~is_placed] = first_unplaced + np.arange((~is_placed).sum())
     return kind(
         height=planes.height,
         width=planes.width,

@@ -14,6 +14,7 @@ from muzero.config.algorithms import Algorithm, algorithm_of
 from muzero.config.discount import fit_discount
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
+from muzero.envs.interface import training_minutes
 from muzero.envs.registry import make_env, make_spec
 from muzero.envs.states import SpotCheckedEnv
 from muzero.envs.task.conversion import ConversionCheck
@@ -157,7 +158,7 @@ class Builder:
             uses_target_network=self.config.targets.bootstrap == "target_network"
             or self.config.reanalyze.searches_samples,
             averages_target=self.config.reanalyze.searches_samples,
-            minutes=self.config.runtime.minutes,
+            minutes=training_minutes(self.config),
             importance=importance,
             discount=self.config.targets.gamma,
         )

@@ -18,6 +18,7 @@ class Role(IntEnum):
     WORKER = 5
     SHARD = 6
     GATEKEEPING = 7
+    RACE = 8
 
 
 def role_seed(config: Config, role: Role, *branch: int) -> np.random.SeedSequence:

@@ -17,7 +17,7 @@ from muzero.envs.interface import DERIVED, with_interface
 from muzero.envs.registry import describe_env
 from muzero.envs.task.description import TaskDescription
 from muzero.envs.task.probe import Probe
-from muzero.layouts.base import BaseLayout, Layout
+from muzero.layouts.base import BaseLayout, Hypothesis, Layout
 from muzero.layouts.registry import all_layouts
 from muzero.storage.runs import run_folder
 
@@ -54,6 +54,10 @@ class Command:
     """The preferred algorithms that it does not get, each with a clause that says why."""
     will_start: bool = False
     """Whether this process will run it, and not only show its plan."""
+    layout: str = "any"
+    """The layout of a two-player game that a race has asked for."""
+    hypothesis: Hypothesis | None = None
+    """That of the task, if the command has got the network of its layout."""
 
     @property
     def chosen(self) -> Settings:

@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from muzero.config.checks.runtime import runtime_problems
 from muzero.config.checks.single import single_problems
-from muzero.config.compose import Composer
+from muzero.config.compose import Composer, Settings
 from muzero.config.overrides import check_backbone
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
@@ -22,6 +22,7 @@ from muzero.envs.interface import FALLBACKS, NO_CHANCE, with_interface
 from muzero.envs.probe_progress import showing_progress
 from muzero.envs.task.probe import Probe
 from muzero.host.log_file import DETAIL
+from muzero.layouts.base import Hypothesis
 from muzero.train.resolve.command import Choice, Command, as_overrides, given_settings, unset
 from muzero.train.resolve.explicit import Explicit, check_algorithm, option_settings
 from muzero.train.resolve.recipe_scales import inherited_scales
@@ -47,6 +48,9 @@ class Resolver:
         self._observe = observe
         self._probe = Probe()
         self._explicit: Explicit | None = None
+        self._composer: Composer | None = None
+        self.hypothesis: Hypothesis | None = None
+        """Set by `adapt` if the run has chosen a layout itself, without decisive evidence."""
 
     def adapt(self, composer: Composer) -> Config:
         """Returns a new run's config with the settings for its task, source, budget and data.
@@ -54,10 +58,26 @@ class Resolver:
         Raises:
             ValueError: A setting is invalid, or the algorithm does not support the task.
         """
+        self._composer = composer
+        self._probe = Probe()
         with showing_progress(composer.config({}).env.name):
-            return self._adapt(composer)
+            config, self.hypothesis = self._adapt(composer, "any", {})
+        return config
 
-    def _adapt(self, composer: Composer) -> Config:
+    def adapt_again(self, layout: str, settings: Settings | None = None) -> Config:
+        """Repeats `adapt` for one layout, with `settings` that replace even explicit ones.
+
+        Raises:
+            ValueError: The result is not a valid config.
+        """
+        assert self._composer is not None
+        config, _ = self._adapt(self._composer, layout, settings or {})
+        check(config)
+        return config
+
+    def _adapt(
+        self, composer: Composer, layout: str, settings: Settings
+    ) -> tuple[Config, Hypothesis | None]:
         config = composer.config({})
         if any(each.setting not in _BY_BACKBONE for each in single_problems(config)):
             check(config)  # the choices would compute with invalid values
@@ -69,11 +89,11 @@ class Resolver:
             recorded,
         )
 
-        self._probe = Probe()
         self._explicit = None
         typed = given_settings(composer.overrides)
         given = algorithm.without_task_recipe(config, typed)
         plain = Command(composer, given, self._probe, will_start=self._joins_cluster)
+        plain = replace(plain, layout=layout, verbatim=settings)
         if held := option_settings(typed):
             plain = replace(plain, held=held)
             self._report(plain.config, Choice({}, "the command's options set them"))
@@ -100,7 +120,9 @@ class Resolver:
         self._explicit = Explicit(composer.overrides, command.config)
         config = recorded.fit_to_data(command, {*held, *plain.given})
         self._report(config, Choice({}, "they suit the recorded data"))
-        return replace(_with_guesses(config, command), explicit=composer.explicit)
+        config = replace(_with_guesses(config, command), explicit=composer.explicit)
+        names_network = any(name.startswith(("network", "experiment")) for name in typed)
+        return config, None if names_network or config.init_from else command.hypothesis
 
     def complete(self, config: Config) -> Config:
         """Returns a new run's config without unset settings, and with its task's description."""

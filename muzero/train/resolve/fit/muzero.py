@@ -111,7 +111,7 @@ def _is_backgammon(env: EnvConfig) -> bool:
 
 def _describe(command: Command) -> TaskDescription:
     """Keeps the layout of the command's network or of `init_from`, if it fits."""
-    task = command.describe("any")
+    task = command.describe(command.layout)
     source = command.source
     named = network_layout(command.composed.network, GameLayout)
     wanted = named or (saved_layout(source.env) if source else None)
@@ -141,7 +141,7 @@ def _fit_network(command: Command, task: TaskDescription, has_chance: bool) -> C
         has_afterstates = has_chance and config.search.dynamics == "learned"
         if unmet := why_unmet(command, of_layout(layout, has_afterstates=has_afterstates)):
             return _latent_network(command.pass_over("muzero", unmet, "latent"), has_chance)
-        return layout.fit(command, task)
+        return layout.fit(replace(command, hypothesis=task.hypothesis), task)
     if "network" in command.given and config.network.reads_layout:
         return command
     raise Unsuitable(reason)
