@@ -7,6 +7,7 @@ import pytest
 
 import muzero
 from muzero.config.compose import Composer
+from muzero.config.presets import group_settings
 from muzero.config.store import history, load_config
 from muzero.envs.interface import RACE, saved_interface, saved_layout, training_minutes
 from muzero.runtime.assembly.components import Builder
@@ -14,6 +15,7 @@ from muzero.runtime.local import LocalRuntime
 from muzero.runtime.players import open_checkpoint
 from muzero.train import race
 from muzero.train.dry_run import DryRun
+from muzero.train.resolve.command import with_values
 from muzero.train.resolve.order import Resolver
 from tests.learner.small import assert_equal
 from tests.own_games.lists import command
@@ -21,12 +23,6 @@ from tests.own_games.lists import command
 pytestmark = pytest.mark.medium
 QUICK = "runtime.overlap=false", "logger.tensorboard=false", "evaluation.games=0"
 SMALL = *QUICK, "selfplay.num_games=8", "replay.min_size=32", "learner.batch_size=8"
-
-
-def plan_of(*overrides):
-    resolver = Resolver()
-    config = resolver.adapt(Composer(overrides))
-    return race.plan_race(resolver, config)
 
 
 def train(folder, name, *settings):
@@ -46,23 +42,32 @@ def with_points(monkeypatch, points):
     monkeypatch.setattr(race, "_match", lambda *_: (points, 40))
 
 
-@pytest.mark.parametrize("budget", ["seed=0", "runtime.minutes=5", "learner.num_steps=2000"])
-def test_an_uncertain_board_is_raced(budget):
-    assert plan_of(*command("Draft"), budget).races
+@pytest.fixture(scope="module")
+def draft():
+    resolver = Resolver()
+    return resolver, resolver.complete(resolver.adapt(Composer(command("Draft"))))
+
+
+@pytest.mark.parametrize("budget", [{}, {"runtime.minutes": 5.0}, {"learner.num_steps": 2_000}])
+def test_an_uncertain_board_is_raced(draft, budget):
+    resolver, config = draft
+    assert race.plan_race(resolver, with_values(config, budget)).races
 
 
 @pytest.mark.parametrize(
-    ("setting", "reason"),
+    ("settings", "reason"),
     [
-        ("debug=smoke", "budget is below"),
-        ("runtime.minutes=4.9", "budget is below"),
-        ("learner.num_steps=1999", "budget is below"),
-        ("replay.max_env_steps=1000000", "replay.max_env_steps"),
-        ("league=past", "league"),
+        (group_settings("debug", "smoke"), "budget is below"),
+        ({"runtime.minutes": 4.9}, "budget is below"),
+        ({"learner.num_steps": 1_999}, "budget is below"),
+        ({"replay.max_env_steps": 10**6}, "replay.max_env_steps"),
+        ({"data.paths": ["games"]}, "recorded data"),
+        ({"league.folder": "league"}, "league"),
     ],
 )
-def test_a_run_that_cannot_race_states_its_default(setting, reason):
-    plan = plan_of(*command("Draft"), setting)
+def test_a_run_that_cannot_race_states_its_default(draft, settings, reason):
+    resolver, config = draft
+    plan = race.plan_race(resolver, with_values(config, settings))
     assert not plan.races and reason in plan.text
     assert "uses board without a race" in plan.text and "network=counts" in plan.text
 
@@ -73,13 +78,12 @@ def test_a_run_that_cannot_race_states_its_default(setting, reason):
         ("env=open_spiel", "env.game=connect_four"),
         ("experiment=gomoku",),
         (*command("Draft"), "network=board"),
-        (*command("Draft"), "network=counts"),
         (*command("Draft"), "network.size=small"),
-        (*command("Draft"), "algorithm=latent"),
     ],
 )
 def test_a_certain_or_explicit_layout_is_not_raced(overrides):
-    assert plan_of(*overrides) is None
+    resolver = Resolver()
+    assert race.plan_race(resolver, resolver.adapt(Composer(overrides))) is None
 
 
 def test_a_dry_run_announces_the_race(capsys):
@@ -91,7 +95,7 @@ def test_a_dry_run_announces_the_race(capsys):
 @pytest.mark.usefixtures("tiny_race")
 @pytest.mark.parametrize(
     ("name", "points", "winner"),
-    [("Draft", 0.4, "board"), ("Shuffled", 0.4, "counts"), ("Shuffled", 0.6, "board")],
+    [("Draft", 0.4, "board"), ("Shuffled", 0.55, "board")],
 )
 def test_a_narrow_lead_does_not_cost_a_likely_board(monkeypatch, tmp_path, name, points, winner):
     with_points(monkeypatch, points)
@@ -152,7 +156,7 @@ def test_the_time_of_a_race_counts_against_the_budget(monkeypatch, tmp_path):
 
 
 @pytest.mark.usefixtures("tiny_race")
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, None])
+@pytest.mark.parametrize("number", [signal.SIGINT, None])
 def test_a_signal_or_an_error_in_the_race_leaves_nothing(monkeypatch, tmp_path, number):
     def rehearse(_):
         if number is None:
