@@ -9,7 +9,7 @@ DOCUMENT = ROOT / "docs" / "metrics.md"
 _ROW = re.compile(r"^\| `([^`]+)` \|(.*)\|$", re.MULTILINE)
 _GROUPS = (
     "selfplay|search|replay|reanalyze|inference|fleet|learner|gatekeeping|evaluation|time|"
-    "system|metrics|league"
+    "system|metrics|league|model"
 )
 _LITERAL = re.compile(rf'"((?:{_GROUPS})/[a-z0-9_/<>{{}}]+)"')
 

@@ -42,6 +42,7 @@ def view(session: Session, ply: int | None = None) -> dict[str, Any]:
                 "steps": session.analyst.checkpoints.steps(),
                 "simulations": session.num_simulations,
                 "max_simulations": MAX_SIMULATIONS,
+                "dynamics": session.analyst.builder.config.search.dynamics,
                 "seconds": session.seconds,
                 "strength": session.strength,
                 "strengths": list(STRENGTHS),

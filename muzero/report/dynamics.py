@@ -8,7 +8,7 @@ from typing import NamedTuple
 from muzero.config.schema import Config
 from muzero.host.durable import replace_file
 from muzero.metrics.table import MetricsTable
-from muzero.selfplay.model_errors import HYSTERESIS, ErrorRates
+from muzero.selfplay.model_errors import ErrorRates
 
 CHANGES_FILE = "dynamics.json"
 NAMES = {"learned": "the learned model", "rules": "the rules"}
@@ -78,14 +78,14 @@ def model_verdict(config: Config, table: MetricsTable, run_dir: Path) -> str:
     step = int(steps[-1]) if len(steps) else 0
     sentences = [described_use(changes_of(run_dir, step), step)]
 
+    search = config.search
+    has_earned_it = search.switches_dynamics and search.dynamics == "learned"
     rates = ErrorRates(*(_newest(table, f"model/{name}") for name in ErrorRates._fields))
-    if config.search.dynamics == "rules":
-        if (faults := rates.faults()).measured:
-            sentences.append(f"The model {faults}.")
-        if config.search.switches_dynamics and config.env.kind == "gym":
-            sentences.append("From Python, the agent is stronger with choose(..., env=env).")
-    elif not config.search.switches_dynamics and (faults := rates.faults(HYSTERESIS)).measured:
-        sentences.append(f"The model {faults}, which limits the search.")
+    if not has_earned_it and (faults := rates.faults()).measured:
+        effect = ", which limits the search" if search.dynamics == "learned" else ""
+        sentences.append(f"In its last measurement, the model {faults}{effect}.")
+    if search.switches_dynamics and not has_earned_it and config.env.kind == "gym":
+        sentences.append("From Python, the agent is stronger with choose(..., env=env).")
     return " ".join(filter(None, sentences))
 
 

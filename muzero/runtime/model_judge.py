@@ -8,7 +8,7 @@ from muzero.checkpoint import Checkpoint, Part
 from muzero.config.schema import Config
 from muzero.metrics import MetricsLogger
 from muzero.report.dynamics import Change, learned_fraction, save_changes_file
-from muzero.selfplay.model_errors import HYSTERESIS, ErrorRates, ModelErrors
+from muzero.selfplay.model_errors import ErrorRates, ModelErrors
 
 PART = "model_judge"
 INTERVAL = 64
@@ -16,6 +16,8 @@ INTERVAL = 64
 INTERVALS_JUDGED, INTERVALS_KEPT = 3, 12
 """A judgement covers the latest intervals, and more of them where winning moves are rare."""
 ENOUGH_WINS = 48
+HYSTERESIS = 1.5
+"""A model that is in use may exceed the limits by this factor."""
 PATIENCE = 2
 """Consecutive judgements that a change needs. Each return to the rules doubles it for the model."""
 
@@ -55,6 +57,8 @@ class ModelJudge:
 
         is_in_use = self._config.search.dynamics == "learned"
         is_accurate = not rates.faults(HYSTERESIS if is_in_use else 1.0).measured
+        # Before any reward has been seen, values are noise, and agreeing with them proves nothing.
+        is_accurate &= is_in_use or rates.reward_error is not None
         self._streak = 0 if is_accurate == is_in_use else self._streak + 1
         num_returns = sum(change.dynamics == "rules" for change in self._changes[1:])
         if self._streak < (PATIENCE if is_in_use else PATIENCE * 2**num_returns):

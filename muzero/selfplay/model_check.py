@@ -96,13 +96,11 @@ class ModelCheck:
 
     def after_step(self, turn: Turn, after: TimeStep) -> None:
         """Checks the moves that were played: those that ended a game, or without copies all."""
-        if self._has_chance:  # one outcome says little about the mean that the model predicts
-            return
         totals = turn.totals
         is_sample = self._rules is None and self._is_due(totals)
         is_checked = turn.is_sampled & ~after.truncated
         if not is_sample:
-            is_checked &= after.terminated
+            is_checked &= after.terminated & (not self._has_chance)
             if not is_checked.any() or _generator(totals).random() >= ENDINGS_CHECKED:
                 return
         rows = np.flatnonzero(is_checked)
@@ -119,8 +117,12 @@ class ModelCheck:
         )
         if is_sample:
             totals.checked_positions += len(rows)
-            totals.check_work += 3 * len(rows)
-        self._compare(totals, predicted, [real])
+            totals.check_work += 4 * len(rows)
+            value = self._encode(before, turn.step.legal[rows])[2]
+            totals.value_noise += float(np.square(real.qvalue - value).sum())
+            totals.wrong_values += float(np.square(real.qvalue - predicted.qvalue).sum())
+        if not self._has_chance:  # one outcome is not the mean that the model predicts
+            self._compare(totals, predicted, [real])
 
     def _is_due(self, totals: Totals) -> bool:
         return totals.check_work < self._fraction * totals.simulations

@@ -5,18 +5,23 @@ from typing import NamedTuple, Self
 
 MIN_WINS = 16
 """With fewer winning moves, the fraction that the model misses is not reported."""
-LIMITS = {"policy_error": 0.15, "missed_wins": 0.35, "regret": 0.25}
-"""The rates of an accurate model. Wrong states and rewards count only through these, their effects
-on the search: a model may safely ignore a move counter, for example.
+LIMITS = {
+    "policy_error": 0.15,
+    "reward_error": 0.75,
+    "missed_wins": 0.35,
+    "regret": 0.25,
+    "value_error": 1.2,
+}
+"""The rates of an accurate model. Wrong states count only through their effects on the search: a
+model may safely ignore a move counter, for example.
 """
-HYSTERESIS = 1.5
-"""A model that is in use may exceed the limits by this factor."""
 _CLAUSES = {
     "wrong_states": "gets {:.0%} of the next states wrong",
     "policy_error": "misplaces {:.0%} of the next policy",
     "reward_error": "is off by {:.0%} of the rewards",
     "missed_wins": "misses {:.0%} of the winning moves",
     "regret": "loses {:.0%} of the best move's advantage",
+    "value_error": "has {:.1f} times the error in a move's value that ignoring the move has",
 }
 
 
@@ -43,6 +48,10 @@ class ModelErrors:
     """How much the best move by the rules is worth more than a random one."""
     choice_loss: float = 0.0
     """How much it is worth more than the best move by the model."""
+    value_noise: float = 0.0
+    """Without copies: squared differences between a move's real result and its position's value."""
+    wrong_values: float = 0.0
+    """Those between that result and the predicted one."""
 
     def since(self, before: "ModelErrors") -> "ModelErrors":
         """Returns what has been added to `before`."""
@@ -51,13 +60,14 @@ class ModelErrors:
 
 
 class ErrorRates(NamedTuple):
-    """Each is 0 for a perfect model, and None if it could not be measured."""
+    """The metrics `model/*`. Each is None if it could not be measured."""
 
     wrong_states: float | None = None
     policy_error: float | None = None
     reward_error: float | None = None
     missed_wins: float | None = None
     regret: float | None = None
+    value_error: float | None = None
 
     @classmethod
     def of(cls, sums: ModelErrors) -> Self:
@@ -69,6 +79,7 @@ class ErrorRates(NamedTuple):
             reward_error=_ratio(sums.wrong_rewards, sums.checked_rewards),
             missed_wins=_ratio(sums.missed_wins, num_wins),
             regret=_ratio(sums.choice_loss, sums.choice_gain),
+            value_error=_ratio(sums.wrong_values, sums.value_noise),
         )
 
     @property

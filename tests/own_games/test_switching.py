@@ -42,7 +42,7 @@ def scripted(monkeypatch):
     update = model_judge.ModelJudge.update
 
     def scripted_update(judge, totals, step):
-        judge._rates = lambda: ErrorRates(missed_wins=0.0 if step in ACCURATE else 1.0)
+        judge._rates = lambda: ErrorRates(reward_error=0.0 if step in ACCURATE else 2.0)
         return update(judge, totals, step)
 
     monkeypatch.setattr(model_judge.ModelJudge, "update", scripted_update)
@@ -135,7 +135,7 @@ def test_an_agent_whose_model_failed_acts_with_and_without_the_game(tmp_path, ca
     run = muzero.train(*OWN, *SHORT, "runtime.overlap=false", f"run_dir={tmp_path / 'run'}")
     assert changes_of(run.folder, 30) == [Change(0, "rules", ErrorRates())]
     report = (run.folder / "report.html").read_text()
-    assert "The search used the rules in all 30 learner steps. The model " in report
+    assert "The search used the rules in all 30 learner steps. In its last measurement" in report
 
     agent, game = muzero.load_agent(run.folder, num_simulations=64), TicTacToe()
     game.reset(seed=0)

@@ -8,9 +8,9 @@ import pytest
 from muzero.config.compose import compose
 from muzero.metrics import MetricsLogger
 from muzero.report.dynamics import changes_of, described_use
-from muzero.runtime.model_judge import INTERVAL, PART, ModelJudge
+from muzero.runtime.model_judge import HYSTERESIS, INTERVAL, PART, ModelJudge
 from muzero.selfplay import Totals
-from muzero.selfplay.model_errors import HYSTERESIS, LIMITS
+from muzero.selfplay.model_errors import LIMITS
 
 LIMIT = LIMITS["missed_wins"]
 GOOD, DOUBTFUL, BAD = 0.95 * LIMIT, LIMIT * (1 + HYSTERESIS) / 2, 1.0
@@ -34,6 +34,7 @@ class Run:
             self.step += 1
             self.totals.checked_positions += INTERVAL
             self.totals.checked_wins += wins
+            self.totals.checked_rewards += wins
             self.totals.missed_wins += round(missed * wins)
             if change := self.judge.update(self.totals, self.step):
                 self.config.search.dynamics = change.dynamics
@@ -70,7 +71,8 @@ def test_a_model_that_has_failed_needs_twice_the_evidence(run):
     changes = changes_of(run.folder, 16)
     assert [change.learner_step for change in changes] == [0, 2, 6, 14]
     assert str(changes[2]) == (
-        "From learner step 6, the search uses the rules. The model misses 78% of the winning moves."
+        "From learner step 6, the search uses the rules. The model is off by 0% of the rewards "
+        "and misses 78% of the winning moves."
     )
     assert described_use(changes, 20) == (
         "The search used the learned model in 50% of the 20 learner steps and the rules in the "
@@ -81,3 +83,7 @@ def test_a_model_that_has_failed_needs_twice_the_evidence(run):
 def test_rare_wins_are_collected_over_more_intervals(run):
     run.play(BAD, 3)
     assert run.play(BAD, 30, wins=2) == "r" * 30
+
+
+def test_a_model_is_not_trusted_before_any_reward_was_seen(run):
+    assert run.play(GOOD, 9, wins=0) == "r" * 9

@@ -97,7 +97,7 @@ def measured(game, fault=None, *, copies=True, fraction=1.0):
 @pytest.mark.parametrize("copies", [True, False])
 def test_a_perfect_model_has_no_errors(copies):
     rates = ErrorRates.of(measured("tic_tac_toe", copies=copies))
-    expected = ErrorRates(0, 0, 0, 0, regret=0 if copies else None)
+    expected = ErrorRates(0, 0, 0, 0, regret=0) if copies else ErrorRates(0, 0, 0, 0, value_error=0)
     assert rates.measured == pytest.approx(expected.measured, abs=1e-6)
 
 
@@ -107,7 +107,9 @@ def test_a_perfect_model_has_no_errors(copies):
     [("states", {"wrong_states": 1}), ("wins", {"reward_error": 1, "missed_wins": 1})],
 )
 def test_each_fault_shows_in_its_own_rates(fault, wrong, copies):
-    rates = ErrorRates.of(measured("tic_tac_toe", fault, copies=copies))._replace(regret=None)
+    rates = ErrorRates.of(measured("tic_tac_toe", fault, copies=copies))._replace(
+        regret=None, value_error=None
+    )
     assert rates.measured == pytest.approx(ErrorRates(0, 0, 0, 0).measured | wrong, abs=1e-6)
 
 
@@ -123,6 +125,13 @@ def test_chance_is_judged_by_the_mean_over_its_outcomes():
     assert right.wrong_states is None and right.policy_error is None
     assert right.regret == pytest.approx(0, abs=1e-6)
     assert wrong.regret == pytest.approx(2)  # of two moves, the worse one is twice as far below
+
+
+def test_without_copies_a_model_with_chance_is_compared_with_ignoring_the_move():
+    game = "pig(winscore=12)"
+    right, wrong = (ErrorRates.of(measured(game, x, copies=False)) for x in (None, "values"))
+    assert list(right.measured) == ["value_error"] and right.value_error < 1.0
+    assert list(wrong.faults().measured) == ["value_error"]
 
 
 def test_the_work_is_a_fraction_of_the_search():
