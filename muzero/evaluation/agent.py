@@ -128,7 +128,7 @@ class Agent:
             check_observation=check_observation,
         )
         self.stateless_actor: Actor | None = None
-        """Chooses instead of `actor` if that searches the rules, and a position has no state."""
+        """Searches the learned model for positions without the state that `actor` needs."""
         self._has_advised = False
         self.model = model
         self.settings = settings
@@ -186,7 +186,8 @@ class Agent:
 
     def reseed(self, seed: int) -> None:
         """Reseeds the noise, so that games can be reproduced."""
-        self.actor.noise.reseed(seed)
+        for actor in filter(None, (self.actor, self.stateless_actor)):
+            actor.noise.reseed(seed)
 
     def choose(
         self,
@@ -359,11 +360,13 @@ class Agent:
         if self.actor.search is None:
             raise ValueError("an agent that plays without a search has no search policy")
         seen, legal = self._read(observation, legal, states, None)
-        if self.actor.deepening is not None:
-            root, output, _ = self.actor.deepening.run(seen.observation, legal, seen.states)
+        actor = self._actor_for(seen.states)
+        assert actor.search is not None
+        if actor.deepening is not None:
+            root, output, _ = actor.deepening.run(seen.observation, legal, seen.states)
         else:
-            root = plant_roots(self.model, seen.observation, seen.states, legal)
-            output = run(self.actor.search, self.model, root, legal)
+            root = plant_roots(actor.model, seen.observation, seen.states, legal)
+            output = run(actor.search, actor.model, root, legal)
         network = seen.numbering.columns(masked_softmax(root.prior_logits, legal), seen.to_play)
         return network, seen.numbering.columns(output.policy, seen.to_play)
 
@@ -419,9 +422,9 @@ class Agent:
         if not self._has_advised:
             self._has_advised = True
             logger.warning(
-                "This agent plays without a search, because its learned model is not accurate and "
-                "it was given no state of the game. It is stronger with agent.choose(observation, "
-                "info, env=env), or with states= in agent.act."
+                "This agent was given no state of the game, so it searches its learned model, "
+                "which was not accurate in training. It is stronger with "
+                "agent.choose(observation, info, env=env), or with states= in agent.act."
             )
         return self.stateless_actor
 

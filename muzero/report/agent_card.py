@@ -94,8 +94,8 @@ def _dynamics(run_dir: Path, learner_step: int) -> Iterator[str]:
     if changes[-1].dynamics == "rules":
         yield (
             "The agent searches the rules if it gets the state of the game, as in "
-            "`agent.choose(observation, info, env=env)`. Otherwise it plays its policy, which is "
-            "weaker."
+            "`agent.choose(observation, info, env=env)`. Otherwise it searches its learned model, "
+            "which is weaker."
         )
         yield ""
 

@@ -144,8 +144,12 @@ def test_an_agent_whose_model_failed_acts_with_and_without_the_game(tmp_path, ca
     caplog.clear()
     assert agent.choose(observation, info, env=game).action == 2  # it wins
     assert not caplog.messages
-    alone = agent.choose(observation, info).action
-    assert info["action_mask"][alone]
+    learned = muzero.load_agent(
+        run.folder, num_simulations=64, overrides=["search.dynamics=learned"]
+    )
+    choice, expected = (each.choose(observation, info) for each in (agent, learned))
+    assert choice.visits == expected.visits and choice.value == pytest.approx(expected.value)
+    alone = choice.action
     assert agent.act([observation], [info["action_mask"]], to_play=[0]).tolist() == [alone]
     assert sum("env=env" in each for each in caplog.messages) == 1
 

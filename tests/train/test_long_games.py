@@ -121,7 +121,7 @@ def test_long_one_hot_groups_are_read_as_counts():
 @pytest.mark.parametrize("command", [PIG, SLIPPERY])
 def test_predicted_positions_are_marked_as_afterstates(command):
     config, network = builder(command).config, builder(command).network().eval()
-    assert config.search.max_depth == 1 and config.network.num_chance_codes == 0
+    assert config.search.max_learned_depth == 1 and config.network.num_chance_codes == 0
     seen, action, *_ = random_moves(command, 3)
     root = network.represent(seen)
     assert (root[:, -3] == 0).all()

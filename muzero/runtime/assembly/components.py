@@ -12,6 +12,7 @@ from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair, split_rows
 from muzero.config.algorithms import Algorithm, algorithm_of
 from muzero.config.discount import fit_discount
+from muzero.config.dynamics import use_dynamics
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.interface import training_minutes
@@ -410,8 +411,11 @@ class Builder:
         if leaves:
             agent.actor.play_search = play_search(self.config, self.spec, model, leaves)
         if self.config.search.switches_dynamics and isinstance(model, NetworkRulesModel):
-            # A search would find the errors for which the model is not in use.
-            agent.stateless_actor = self._agent(model.network, None, batch_size, noise).actor
+            learned = replace(self, config=replace(self.config, search=replace(self.config.search)))
+            use_dynamics(learned.config.search, "learned")
+            network = model.network.with_trees(rows, model.num_nodes)
+            settings = learned._search_settings(model.num_nodes - 1)
+            agent.stateless_actor = learned._agent(network, settings, batch_size, noise).actor
         if plans and settings is not None:
             agent.actor.planner = agent_planner(self.config, self.spec, cast("LocalModel", model))
         return agent
