@@ -43,6 +43,7 @@ class Node:
         self.depth_sum = 1
         """The depths, in moves, that its own expansion and those below it have reached."""
         self._outcomes = outcomes
+        self._merged: dict[int, dict[Hashable, int]] = {}
         self._children: dict[tuple[int, int], tuple[Node, float]] = {}
         """By move and result, with the network's value."""
         self._above: Leaf | None = None
@@ -64,11 +65,23 @@ class Node:
         self.qvalues[moves] = other.qvalues
         for move, outcome in zip(moves, other._outcomes, strict=True):
             self._outcomes[move] = outcome
+            self._merged.pop(move, None)
 
     def appearance(self, move: int) -> Hashable:
         """Returns something that is equal for moves with the same results."""
-        results, own = self._outcomes[move]
-        return results.weight[own].tobytes(), *map(results.appearance, own)
+        weight = self._outcomes[move][0].weight
+        return tuple((seen, weight[result]) for seen, result in self._distinct(move).items())
+
+    def _distinct(self, move: int) -> dict[Hashable, int]:
+        """Returns a move's results by appearance. The first of equal ones takes their weight."""
+        if move not in self._merged:
+            results, own = self._outcomes[move]
+            found = self._merged[move] = {}
+            for result in own:
+                if (first := found.setdefault(results.appearance(result), result)) != result:
+                    results.weight[first] += results.weight[result]
+                    results.weight[result] = 0.0
+        return self._merged[move]
 
     def leaves(self, move: int, max_depth: float) -> Iterator[Leaf]:
         """Yields the leaves that decide the value of a move, if both players play their best.
@@ -78,8 +91,8 @@ class Node:
         """
         if max_depth < 2:
             return
-        results, own = self._outcomes[move]
-        for result in own:
+        results = self._outcomes[move][0]
+        for result in self._distinct(move).values():
             if (move, result) in self._children:
                 child = self._children[move, result][0]
                 yield from child.leaves(int(child.qvalues.argmax()), max_depth - 1)

@@ -223,3 +223,45 @@ def test_a_search_that_is_due_still_values_every_move():
     search = Deepening(game.lookahead(num_simulations=500), is_exact=True)
     output = search.run(*game.inputs(states), is_due=lambda: True)[1]
     np.testing.assert_array_equal(output.qvalues, game.deepen(states, num_simulations=1).qvalues)
+
+
+def test_equal_outcomes_are_expanded_once():
+    game = Game("env.game=backgammon")
+    (state,) = game.positions(1, 0)
+    lookahead = game.lookahead(most_draws=2, num_simulations=80)
+    output = Deepening(lookahead, is_exact=True).run(*game.inputs([state]))[1]
+    assert set(output.visits[0]) == {0, 1, 1 + 21}  # OpenSpiel lists 36 rolls
+
+
+def solved_pig(goal):
+    """Returns the Q-values of rolling and holding, by (mover's points, opponent's, turn total)."""
+    shape = goal, goal, goal + 7
+    mine, theirs, total = np.indices(shape)
+    values = np.zeros(shape)
+    for _ in range(100):
+        after = sum(np.roll(values, -die, axis=2) for die in range(2, 7))
+        roll = DISCOUNT * (after - values[theirs, mine, 0]) / 6
+        hold = -DISCOUNT * values[theirs, np.minimum(mine + total, goal - 1), 0]
+        qvalues = np.where(mine + total >= goal, 1.0, [roll, hold])
+        values = qvalues.max(axis=0)
+    return np.moveaxis(qvalues, 0, -1)
+
+
+def test_deepening_corrects_the_errors_of_noisy_values_in_pig():
+    game, qvalues = Game("env.game=pig", "env.parameters.winscore=20"), solved_pig(20)
+
+    def exact(frames):
+        total, *points = frames[:, :-1].reshape(len(frames), 3, -1).argmax(axis=2).T
+        return qvalues[*np.where(frames[:, -1], points[::-1], points), total]
+
+    noise = game.network.values
+    game.network.values = lambda frames: exact(frames).max(axis=1) + noise(frames)
+    states = [each for each in game.positions(100, 7) if len(each.legal_actions()) == 2]
+    true = exact(game.inputs(states)[0])
+
+    def loss(num_simulations):
+        chosen = game.deepen(states, num_simulations=num_simulations).best_action
+        return np.mean(true.max(axis=1) - true[np.arange(len(true)), chosen])
+
+    assert loss(1) > 0.01
+    assert loss(16) < 0.001
