@@ -106,7 +106,7 @@ class Successors(NamedTuple):
     weight: FloatArray
     """`[k]` probability or frequency of the result, given the move."""
     is_sampled: BoolArray
-    """`[n]` whether a position's results may be only some of those that are possible."""
+    """Whether the results of each move may be only some of those that are possible."""
 
 
 class GameRules(Protocol):

@@ -27,7 +27,7 @@ from muzero.inference.move_tree import Leaf, Node
 MOST_CANDIDATES = 8
 """The root moves that get more draws, and the most that one round deepens."""
 ROOT_DRAWS = 36
-"""The draws for those moves. They give each outcome of one or two dice its true weight."""
+"""The draws for those moves: a multiple of a die's faces, and enough to list the rolls of two."""
 SIMULATIONS_PER_ROOT_DRAWS = 128
 MOST_ROOT_DRAWS = 4 * ROOT_DRAWS
 """Larger searches get multiples of `ROOT_DRAWS`, since depth does not reduce the root's noise."""
@@ -35,7 +35,7 @@ NUM_ROUNDS = 4
 """A round leaves room for this many, if later rounds are affordable at all."""
 CALL_SIZE = 64
 """Positions that are expanded together. A time limit is checked between those calls."""
-TIE_BREAK = 1e-4
+TIE_BREAK = 1e-6
 """The weight of the policy's logits if the transitions are exact."""
 
 
@@ -120,7 +120,8 @@ class Deepening:
             roots.append(_Root(node, keys[row], bias[row, :count], candidates, left))
 
         is_due = is_due or (lambda: False)
-        sampled = [row for row in np.flatnonzero(results.is_sampled) if roots[row].budget > 0]
+        is_sampled = moves.padded(results.is_sampled, False).any(axis=1)
+        sampled = [row for row in np.flatnonzero(is_sampled) if roots[row].budget > 0]
         if sampled and not is_due():
             self._resample([roots[row] for row in sampled], [positions[row] for row in sampled])
         while not is_due() and self._deepen(roots, is_due):

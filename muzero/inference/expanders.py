@@ -34,7 +34,7 @@ class Results(NamedTuple):
     value: FloatArray
     """`[k]` the network's value, for the player to move next."""
     is_sampled: BoolArray
-    """`[n]` whether a position's results are only a sample of those that are possible."""
+    """`[m]` whether a move's results are only a sample of those that are possible."""
     following: Callable[[int], Position | None]
     """Returns the position of a result, for `Expander.enter`; None if it cannot be played on."""
     appearance: Callable[[int], Hashable]
@@ -197,7 +197,7 @@ class LearnedExpander:
             return row[index], parent[index], action[index]
 
         move, weight = np.arange(len(row)), np.ones(len(row), np.float32)
-        is_sampled = np.zeros(len(positions), np.bool_)
+        is_sampled = np.zeros(len(row), np.bool_)
         return Results(move, weight, reward, discount, value, is_sampled, following, int)
 
     def enter(self, following: Sequence[Position]) -> tuple[list[Position], BoolArray]:

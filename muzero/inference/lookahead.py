@@ -119,7 +119,8 @@ class Lookahead:
         else:
             value = (root.value + qvalues.sum(axis=1)) / (1 + moves.counts)
         # The best move of a sample has seen its dice, so it is worth more than any real choice.
-        value = np.where(results.is_sampled, root.value, value).astype(np.float32)
+        is_sampled = moves.padded(results.is_sampled, False).any(axis=1)
+        value = np.where(is_sampled, root.value, value).astype(np.float32)
         target = moves.scattered(policy.astype(np.float32))
         num_moves = moves.counts.astype(np.int32)
         return Looked(moves.actions[chosen], target, value, num_moves, len(results.move))
@@ -149,10 +150,9 @@ class Lookahead:
         winning = settings.winning_return * (1.0 - max(settings.win_tolerance, ROUNDING))
         ends = (results.discount == 0.0) | (settings.win_tolerance > 0.0)
         paid = np.bincount(results.move, results.weight * results.reward * ends)
-        reward = moves.padded(paid, 0.0)
+        reward = moves.padded(paid * ~results.is_sampled, 0.0)  # a gamble may win in every draw
         best = reward.max(axis=1, keepdims=True)
         wins: BoolArray = (reward >= winning) & (reward >= best * (1.0 - ROUNDING))
-        wins &= ~results.is_sampled[:, None]  # a gamble may have won in every draw
         if not settings.win_is_highest:
             estimate = moves.padded(results.qvalues(), -np.inf).max(axis=1, keepdims=True)
             wins &= estimate <= best + ESTIMATE_MARGIN * settings.winning_return

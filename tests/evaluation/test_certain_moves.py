@@ -97,11 +97,12 @@ def last_choice_in_backgammon():
 def test_a_game_with_dice_takes_a_win_that_needs_none(monkeypatch):
     state, wins = last_choice_in_backgammon()
 
-    def predict_legal(model, observation, legal):
-        logits = np.where(legal, -3.0 * np.isin(np.arange(legal.shape[1]), wins), -np.inf)
-        return RootOutput(logits.astype(np.float32), np.full(len(legal), -0.999, np.float32))
+    def predict(model, observation):
+        logits = -3.0 * np.isin(np.arange(model.spec.num_actions), wins)
+        # The values overshoot, so that every other move looks better than the win.
+        return np.tile(logits, (len(observation), 1)), np.full(len(observation), -1.05)
 
-    monkeypatch.setattr(LocalModel, "predict_legal", predict_legal)
+    monkeypatch.setattr(LocalModel, "_predict", predict)
     builder = make_builder(
         *("env=open_spiel", "env.game=backgammon", "network=mlp", "search.dynamics=rules"),
         *("search.normalization=bounds", "search.max_num_considered_actions=8"),

@@ -14,6 +14,7 @@ from mcts import Search
 from muzero.config.compose import Composer, compose
 from muzero.config.store import load_config
 from muzero.envs.interface import NO_CHANCE, with_interface
+from muzero.inference.lookahead import Lookahead
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.messages import REANALYZE, SELFPLAY
 from muzero.runtime.fleet.models import OwnModels
@@ -81,13 +82,18 @@ class Depths(muzero.Callback):
 @pytest.fixture
 def limits(monkeypatch):
     """The depth limit of every search that begins in this process."""
-    seen, begin = [], Search.begin
+    seen, begin, sigma = [], Search.begin, Lookahead.sigma
 
     def noting(search, *arguments, **options):
         seen.append(search.settings.max_depth)
         begin(search, *arguments, **options)
 
+    def noting_lookahead(search, *arguments):
+        seen.append(search.settings.max_depth)
+        return sigma(search, *arguments)
+
     monkeypatch.setattr(Search, "begin", noting)
+    monkeypatch.setattr(Lookahead, "sigma", noting_lookahead)
     return seen
 
 

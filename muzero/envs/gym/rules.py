@@ -204,7 +204,7 @@ class GymRules:
             moves._replace(frames=frames.reshape(-1, *self.spec.frame_shape)),
             np.repeat(np.arange(len(samples)), [len(each) for each in samples]),
             np.array(weights),
-            np.ones(len(states), np.bool_),
+            np.ones(len(samples), np.bool_),
         )
 
     def act(self, states: Sequence[GymState], actions: Sequence[int]) -> Afterstates:

@@ -31,17 +31,21 @@ class SharedChance:
 
     def __init__(self, draws: Draws) -> None:
         self._draws = draws
-        self._known: dict[Draws, tuple[Outcomes, list[_Branch]]] = {}
-        self.has_sampled = False
-        """Whether it has left out an outcome."""
+        self._known: dict[Draws, tuple[Outcomes, list[_Branch], bool]] = {}
+        self._has_sampled = False
 
     def resolve(
         self, state: pyspiel.State, states: list[pyspiel.State], weights: list[float]
-    ) -> int:
-        """Appends the results of `state`, which it modifies, and returns their number."""
+    ) -> tuple[int, bool]:
+        """Appends the results of `state`, which it modifies.
+
+        Returns:
+            Their number, and whether an outcome was left out.
+        """
         before = len(states)
+        self._has_sampled = False
         self._resolve(state, 1.0, self._draws, states, weights)
-        return len(states) - before
+        return len(states) - before, self._has_sampled
 
     def _resolve(
         self,
@@ -55,7 +59,8 @@ class SharedChance:
             outcomes = state.chance_outcomes()
             known = self._known.get(draws)
             if known is None or known[0] != outcomes:
-                known = self._known[draws] = outcomes, self._branches(outcomes, draws)
+                known = self._known[draws] = outcomes, *self._branches(outcomes, draws)
+            self._has_sampled |= known[2]
             *others, last = known[1]
             for outcome, share, later in others:
                 self._resolve(state.child(outcome), weight * share, later, states, weights)
@@ -65,16 +70,17 @@ class SharedChance:
         states.append(state)
         weights.append(weight)
 
-    def _branches(self, outcomes: Outcomes, draws: Draws) -> list[_Branch]:
+    def _branches(self, outcomes: Outcomes, draws: Draws) -> tuple[list[_Branch], bool]:
+        """Returns the outcomes to follow, and whether they are a sample."""
         rng, count = Random(draws.key), draws.count
         shares = [(outcome, share) for outcome, share in outcomes if share > 0.0]
-        if len(shares) > count:
-            self.has_sampled = True
+        if is_sampled := len(shares) > count:
             limits = list(accumulate(share for _, share in shares[:-1]))
             offset = rng.random()
             hits = Counter(bisect(limits, (index + offset) / count) for index in range(count))
             shares = [(shares[index][0], hit / count) for index, hit in hits.items()]
-        return [
+        branches = [
             _Branch(outcome, share, Draws(max(round(share * count), 1), rng.getrandbits(62)))
             for outcome, share in shares
         ]
+        return branches, is_sampled

@@ -75,22 +75,22 @@ class OpenSpielRules:
         """Plays all legal `actions[n]` of each state; see `SharedChance` for the outcomes."""
         children: list[pyspiel.State] = []
         weights: list[float] = []
-        counts: list[int] = []
+        found: list[tuple[int, bool]] = []
         movers = [state.current_player() for state in states]
-        ends, is_sampled = [], []
+        ends = []
         for state, mover, own, drawn in zip(states, movers, actions, draws, strict=True):
             if self._frames.numbering.mirror is not None:
                 own = self._frames.numbering.actions(own, mover).tolist()
-            chance = SharedChance(drawn)
             if self.num_outcomes == 0:
                 children += map(state.child, own)
                 weights += [1.0] * len(own)
-                counts += [1] * len(own)
+                found += [(1, False)] * len(own)
             else:
-                counts += [chance.resolve(state.child(each), children, weights) for each in own]
+                chance = SharedChance(drawn)
+                found += [chance.resolve(state.child(each), children, weights) for each in own]
             ends.append(len(children))
-            is_sampled.append(chance.has_sampled)
 
+        counts, is_sampled = zip(*found, strict=True)
         parent = np.repeat(np.arange(len(states)), np.diff(ends, prepend=0))
         following = np.array([child.current_player() for child in children], np.int32)
         is_over = following < 0
