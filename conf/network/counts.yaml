@@ -5,3 +5,4 @@ defaults:
 
 transition: changes
 hidden_sizes: [128, 128]
+norm: none

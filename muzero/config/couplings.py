@@ -44,6 +44,16 @@ COUPLINGS = {
         "the root is not widened for chance or many moves",
         needs_change=True,
     ),
+    "one_move": Coupling(
+        (
+            *("search", "search.kind", "search.num_simulations", "search.max_depth"),
+            *("search.max_num_considered_actions", "search.pipelined", "selfplay.reuse_subtree"),
+            *("selfplay.max_depth", "selfplay.progressive_simulations"),
+            *("reanalyze", "reanalyze.fresh_fraction"),
+        ),
+        "self-play of counts searches a tree, and keeps more positions",
+        needs_change=True,
+    ),
     "depth": Coupling(SEARCH_SIZE, "spare compute adds no simulations", needs_change=True),
     "selfplay_search": Coupling(
         SEARCH_SIZE, "self-play of action values uses that search too", needs_change=True

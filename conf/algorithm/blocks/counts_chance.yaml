@@ -1,3 +1,14 @@
-# Added to algorithm=muzero with the model of counts in a game with chance.
+# Added to counts_one_move.yaml in a game with chance.
+selfplay:
+  # The dice vary the games.
+  opening_fraction: 0.0
+
+learner:
+  policy_loss_weight: 0.1
+
+search:
+  # The dice do the exploring too.
+  value_scale: 2.5
+
 replay:
-  capacity: 20_000
+  capacity: 4_000

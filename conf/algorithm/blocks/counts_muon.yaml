@@ -4,3 +4,6 @@ replay:
 
 learner:
   batch_size: 128
+  # Its layers have no normalization.
+  learning_rate: 5e-3
+  weight_decay: 0.03

@@ -140,26 +140,46 @@ class Counts(GameLayout):
 
     @classmethod
     def fit(cls, command: Command, task: TaskDescription) -> Command:
-        """Adds the MLP."""
-        if command.given.get("network", "mlp") != "mlp":
+        """Adds the MLP, with the layers of `init_from`."""
+        if command.given.get("network", "mlp") not in ("mlp", cls.name):
             return command
-        settings: dict[str, Any] = {"network.transition": "changes"}
+        theirs = command.source and command.source.network
+        settings: dict[str, Any] = {
+            "network.transition": "changes",
+            "network.norm": getattr(theirs, "norm", "none"),
+        }
         if command.composed.network.size is None:
-            source = command.source
-            sizes = getattr(source and source.network, "hidden_sizes", HIDDEN_SIZES)
-            settings["network.hidden_sizes"] = list(sizes)
+            settings["network.hidden_sizes"] = list(getattr(theirs, "hidden_sizes", HIDDEN_SIZES))
         return command.insist(settings, "the observation is a list of counts")
 
     @classmethod
     def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
-        """Adds the optimizer, and the settings for chance or else for the legal moves."""
+        """Adds the optimizer, and the search of one move unless the command needs a tree."""
         from muzero.config.presets import block
         from muzero.layouts.two_players import fit_legal_weight, fit_optimizer, fit_returns
 
+        command = fit_optimizer(command, "counts_muon")
+        if task.has_chance:
+            command = command.choose({"learner.legal_loss_weight": 0.5}, "the game has chance")
+            command = fit_returns(command, task)
+        else:
+            command = fit_legal_weight(command, spec)
+
+        config = command.config
+        if config.replay.max_env_steps is not None or config.data.paths:
+            return command
+        is_shallow = 1 in (config.search.max_depth, config.selfplay.max_depth)
+        if not is_shallow and (coupled := command.coupled("one_move")):
+            return coupled
+        command = command.choose(block("counts_one_move"), "a small network can value every move")
+        segments = {"selfplay.segment_length": command.config.segment_tail}
+        command = command.choose(segments, "positions should reach the learner soon")
         if not task.has_chance:
-            return fit_legal_weight(fit_optimizer(command, "counts_muon"), spec)
-        command = command.choose(block("counts_chance"), "they suit counts and chance")
-        return fit_returns(command, task)
+            return command
+        if config.search.dynamics == "learned" and "selfplay.epsilon" not in command.given:
+            reason = "the random moves that train afterstates would distort the returns"
+            command = command.choose({"targets.correction": "vtrace"}, reason)
+        return command.choose(block("counts_chance"), "they suit counts and chance")
 
     def inherited(self, source: Config, config: Config) -> Counts | None:
         """Keeps the units, the features and the layers that the source was trained with."""

@@ -5,7 +5,6 @@ from dataclasses import replace
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.networks import MLPConfig
 from muzero.config.presets import block
-from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env, why_no_matches
 from muzero.envs.task.description import TaskDescription
@@ -29,6 +28,8 @@ STRONG_OPENING_LENGTH = 0.15
 """From that size level, an agent is so strong that a long random opening decides its game."""
 AFTERSTATE_EPSILON = 0.4
 """An afterstate's value is corrected only if its action is played."""
+CHANCE_SIMULATIONS = 16
+"""A position's moves share this many copies. With one draw each, no gamble could be weighed."""
 MAX_POLICY_ENTRIES = 100_000_000
 """Limits the replay capacity of games with thousands of actions, to 400 MB of policy targets."""
 LONG_GAME = 200
@@ -60,7 +61,7 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     budget = config.replay.max_env_steps
     if budget and learns_model and "debug" not in command.given and not config.data.paths:
         command = _fit_budget(command, budget)
-    elif num_moves := _opening_moves(command.config, task, follows_rule):
+    elif num_moves := _opening_moves(command, task, follows_rule):
         command = command.choose(
             {
                 "selfplay.opening_fraction": OPENING_FRACTION,
@@ -97,8 +98,10 @@ def _fit_elo(command: Command, spec: EnvSpec) -> Command:
     return command.choose({"evaluation.elo": True}, "random play is soon always beaten")
 
 
-def _opening_moves(config: Config, task: TaskDescription, follows_rule: bool) -> int:
-    is_strong = follows_rule and size_level(config) >= STRONG_LEVEL
+def _opening_moves(command: Command, task: TaskDescription, follows_rule: bool) -> int:
+    if command.chosen.get("selfplay.opening_fraction") == 0.0:
+        return 0
+    is_strong = follows_rule and size_level(command.config) >= STRONG_LEVEL
     fraction = STRONG_OPENING_LENGTH if is_strong else OPENING_LENGTH
     return min(round(fraction * task.game_length), MAX_OPENING_MOVES)
 
@@ -126,7 +129,8 @@ def _played_length(command: Command, task: TaskDescription) -> float:
 
 def _fit_storage(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
     """Adds short segments for long games, and sparse policies for wide ones."""
-    if task.game_length > LONG_GAME and not command.config.data.offline:
+    is_long = task.game_length > LONG_GAME and "selfplay.segment_length" not in command.chosen
+    if is_long and not command.config.data.offline:
         reason = f"games last {task.game_length:.0f} moves"
         command = command.choose(block("long_games"), reason)
     count = max(round(STORED_PER_LEGAL * task.branching_factor), LEAST_STORED)
@@ -196,7 +200,7 @@ def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Comma
         count = min(spec.num_actions, command.config.search.num_simulations)
         settings = {"selfplay.num_simulations": count, "search.max_num_considered_actions": count}
         if has_rules or switches:
-            settings = {"selfplay.max_depth": 1} | settings
+            settings |= {"selfplay.max_depth": 1, "selfplay.num_simulations": CHANCE_SIMULATIONS}
         broad = command.choose(settings, "each action averages over its chance outcomes")
     elif task.branching_factor > MOST_CANDIDATES:
         reason = f"a few of {task.branching_factor:.0f} legal moves would miss most wins"
