@@ -57,7 +57,7 @@ class SearchConfig:
     """
     num_chance_samples: int = limited(8, Range(1, 1024))
     """With `dynamics=rules` and chance events: number of next states that estimate the value of an
-    action, unless `env.afterstates` is set.
+    action, unless `env.afterstates` is set. Self-play that values every move may use fewer.
     """
     max_depth: int | None = limited(None, AT_LEAST_1)
     """Maximum depth of the tree, in edges; null means no limit."""
@@ -171,7 +171,8 @@ class SelfPlayConfig:
     """Simulations per move; null uses `search.num_simulations`."""
     max_depth: int | None = limited(None, AT_LEAST_1)
     """Maximum depth of the tree in self-play; null uses `search.max_depth`. At 1, a Gumbel search
-    ends when it has tried every legal action.
+    ends when it has tried every legal action. With two players it then always
+    [values every move](methods.md#valuing-every-move), and agents deepen the best of them.
     """
     progressive_simulations: list[int] = limited_list([], AT_LEAST_1)
     """Increasing numbers of simulations per move for the early stages of training, before
@@ -290,7 +291,8 @@ class EvaluationConfig:
     """In a two-player game without chance: the leaves per network call of the
     [search for play](search.md#search-for-play), which is used if a move has a time. 0 uses the
     search of training, as a number of simulations always does. Null is 16 where that is supported,
-    unless the agent is loaded with a number of simulations or other search settings.
+    unless the run values every move, or the agent is loaded with a number of simulations or other
+    search settings.
     """
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
