@@ -79,11 +79,6 @@ COUPLINGS = {
         "a short run on a board gets no priorities of its own",
         needs_change=True,
     ),
-    "first_searches": Coupling(
-        (*SEARCH_SIZE, "search.kind", "selfplay.progressive_steps", "selfplay.fast_simulations"),
-        "a short run on a board starts with full searches",
-        needs_change=True,
-    ),
     "pixels": Coupling(
         ("env.screen_size", "env.grayscale"), "a screen is read as pixels instead of sprites"
     ),

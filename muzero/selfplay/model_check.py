@@ -204,10 +204,12 @@ class ModelCheck:
     def _compare(self, totals: Totals, predicted: Results, samples: list[Results]) -> None:
         """Counts the errors of single moves."""
         reward = np.mean([each.reward for each in samples], axis=0)
-        totals.checked_rewards += float(np.abs(reward).sum())
-        totals.wrong_rewards += float(np.abs(predicted.reward - reward).sum())
+        qvalue = np.mean([each.qvalue for each in samples], axis=0)
 
-        # The search compares Q-values, in which a high value can make up for a missing reward.
+        # The search compares Q-values, in which a value can make up for a missing reward.
+        error = np.minimum(np.abs(predicted.reward - reward), np.abs(predicted.qvalue - qvalue))
+        totals.checked_rewards += float(np.abs(reward).sum())
+        totals.wrong_rewards += float(error.sum())
         wins = np.all([(each.continues == 0.0) & (each.reward > 0.0) for each in samples], axis=0)
         totals.checked_wins += int(wins.sum())
         totals.missed_wins += int((wins & (predicted.qvalue < reward / 2)).sum())

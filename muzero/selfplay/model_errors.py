@@ -40,7 +40,7 @@ class ModelErrors:
     checked_rewards: float = 0.0
     """Absolute values of the real rewards."""
     wrong_rewards: float = 0.0
-    """Absolute errors of the predicted ones."""
+    """Absolute errors of the predicted ones, as far as they reach the Q-values."""
     checked_wins: int = 0
     """Moves that win at once."""
     missed_wins: int = 0

@@ -2,6 +2,8 @@
 
 import logging
 import shutil
+from contextlib import closing
+from copy import deepcopy
 
 import pytest
 import torch
@@ -12,10 +14,18 @@ from muzero.config.store import load_config
 from muzero.inference.rules import RulesModel
 from muzero.report.dynamics import Change, changes_of
 from muzero.runtime import model_judge
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.fleet.messages import SELFPLAY
+from muzero.runtime.fleet.models import OwnModels
+from muzero.runtime.fleet.shard import ReplayShard
+from muzero.runtime.fleet.worker import SearchWorker
+from muzero.runtime.revision import Revision
 from muzero.selfplay.model_errors import ErrorRates
 from muzero.train.resolve.order import Resolver
+from muzero.weights import to_arrays
 from tests.grids.test_runs import weights
 from tests.own_games.games import TicTacToe, id_of
+from tests.runtime.fleet.roles import FleetCalls, Store, lease
 
 TICTACTOE = ("env=open_spiel", "env.game=tic_tac_toe")
 PIG = ("env=open_spiel", "env.game='pig(winscore=12)'")
@@ -156,6 +166,21 @@ def test_an_agent_whose_model_failed_acts_with_and_without_the_game(tmp_path, ca
     for setting in ("search.dynamics=learned", "replay.max_env_steps=9000"):
         search = load_config(run.folder, [setting]).search
         assert (search.dynamics, search.switches_dynamics) == ("learned", False)
+
+
+@pytest.mark.medium
+def test_a_fleet_worker_continues_its_games_with_the_other_dynamics():
+    config = resolved(*TICTACTOE, *SHORT, "runtime=ray", "runtime.num_workers=1")
+    builder = Builder.of(config)
+    store = Store(1, to_arrays(builder.network().state_dict()))
+    calls = FleetCalls(ReplayShard(config, builder.spec, 0, 1, 0))
+    with closing(SearchWorker(deepcopy(config), 0, 0, calls, OwnModels())) as worker:
+        for dynamics in ("rules", "learned", "rules"):
+            revision = Revision.of(config)._replace(dynamics=dynamics)
+            report = worker.work(lease(SELFPLAY, store, amount=12, revision=revision))
+            assert isinstance(worker._groups[0].model, RulesModel) == (dynamics == "rules")
+            assert report.version == 1
+            assert 0 < report.totals.checked_positions < report.totals.env_steps
 
 
 @pytest.mark.slow

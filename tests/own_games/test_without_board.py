@@ -210,11 +210,9 @@ def test_only_short_runs_of_long_games_favor_their_ends():
     assert not resolved("tic_tac_toe", *one_core).replay.prioritized
     short = resolved("othello", *one_core)
     assert short.replay.prioritized
-    assert short.selfplay.progressive_simulations == [2]
 
     longer = resolved("othello", "runtime.minutes=9")
     assert not longer.replay.prioritized
-    assert not longer.selfplay.progressive_simulations
 
 
 @pytest.mark.medium

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from muzero.config.compose import Settings
 from muzero.config.presets import block
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env
@@ -25,10 +24,6 @@ FEW_MINUTES = 8.0
 """In core minutes. Longer runs can afford uniform replay, whose values never have a bias."""
 RARE_ENDS = 40
 """Moves of a random game. In shorter ones, uniform replay has enough ends."""
-FIRST_SEARCHES: Settings = {
-    "selfplay.progressive_simulations": [2],
-    "selfplay.progressive_steps": [150],
-}
 MANY_PLANES = 12
 """The plain transition passes too few features to tell this many kinds of pieces apart."""
 UNROLLED_WITH_RULES = 0.125
@@ -132,8 +127,4 @@ def _fit_short_run(command: Command, task: TaskDescription) -> Command:
     if not (is_short and plays and config.search.dynamics == "learned") or config.init_from:
         return command
     reason = "a short run has to learn from the ends of its games"
-    if coupled := command.coupled("priorities"):
-        command = coupled
-    else:
-        command = command.choose(block("board_short"), reason)
-    return command.coupled("first_searches") or command.choose(FIRST_SEARCHES, reason)
+    return command.coupled("priorities") or command.choose(block("board_short"), reason)
