@@ -28,6 +28,12 @@ RUNS = [
 ]
 
 
+def selfplay_of(builder: components.Builder) -> SelfPlay:
+    selfplay = builder.selfplay()
+    assert isinstance(selfplay, SelfPlay)
+    return selfplay
+
+
 def speed(selfplay: SelfPlay, step: int, seconds: float) -> str:
     for _ in range(10):  # compiles the kernels and plays any random openings
         selfplay.play(step)
@@ -52,11 +58,11 @@ def main() -> None:
             adapt(Composer([*run.split(), "search.dynamics=rules", "runtime.device=cpu"]))
         )
         builder, step = components.Builder.of(config), config.learner.num_steps
-        selfplay = builder.selfplay()
+        selfplay = selfplay_of(builder)
         print(f"{run}: {speed(selfplay, step, arguments.seconds)}")
         if isinstance(selfplay.search, Lookahead):
             with patch.object(components, "selfplay_lookahead", return_value=None):
-                print(f"  with a tree: {speed(builder.selfplay(), step, arguments.seconds)}")
+                print(f"  with a tree: {speed(selfplay_of(builder), step, arguments.seconds)}")
 
 
 if __name__ == "__main__":
