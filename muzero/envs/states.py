@@ -91,7 +91,8 @@ class Afterstates(NamedTuple):
 class Draws(NamedTuple):
     """The samples of chance that all moves of a position share, so that luck favours none."""
 
-    count: int
+    size: int
+    """Their number."""
     key: int
     """Selects the samples. It is unrelated to the chance of the real game."""
 

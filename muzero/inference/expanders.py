@@ -42,7 +42,8 @@ class Results(NamedTuple):
 
     def qvalues(self) -> FloatArray:
         """Returns the `[m]` expected values of reward plus discounted value."""
-        return np.bincount(self.move, self.weight * (self.reward + self.discount * self.value))
+        returns = self.weight * (self.reward + self.discount * self.value)
+        return np.bincount(self.move, returns).astype(np.float64, copy=False)
 
     def qvalue(self, own: slice) -> float:
         """Returns that of the one move with the results `own`."""

@@ -3,9 +3,11 @@
 from muzero.config.algorithms import algorithm_of
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config, EvaluationConfig, SelfPlayConfig
+from muzero.envs.base import EnvSpec
 from muzero.envs.interface import FALLBACKS, race_summary, saved_interface
 from muzero.network.base import MuZeroNetwork
 from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.lookahead import deepens
 from muzero.runtime.fleet.gpus import evaluator_gpus, plan_gpus
 from muzero.runtime.hardware import hardware_of, num_workers
 from muzero.runtime.memory import memory_need
@@ -24,7 +26,7 @@ def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
     if race := race_summary(config.env):
         lines["race"] = race
     lines["algorithm"] = _algorithm(config)
-    lines["search"] = _search(config)
+    lines["search"] = _search(config, builder.spec)
     if fallbacks := saved_interface(config.env).get(FALLBACKS):
         lines["fallback"] = f"\n{'fallback:':<{_LABEL_WIDTH}}".join(fallbacks)
     return lines | {
@@ -84,7 +86,7 @@ def _algorithm(config: Config) -> str:
     return ", ".join(parts)
 
 
-def _search(config: Config) -> str:
+def _search(config: Config, spec: EnvSpec) -> str:
     """Describes the search that each role really gets."""
     if not algorithm_of(config).supports("search"):
         return "none; the agent has no model or search, and samples moves from its policy"
@@ -94,7 +96,9 @@ def _search(config: Config) -> str:
     roles = {"evaluation": _effort(config, config.evaluation, search.max_depth)}
     if not config.data.offline:
         depth = selfplay.max_depth or search.max_depth
-        roles = {"self-play": _effort(config, selfplay, depth)} | roles
+        values_all = depth == 1 and deepens(config, spec)
+        effort = "every legal move" if values_all else _effort(config, selfplay, depth)
+        roles = {"self-play": effort} | roles
     efforts = ", ".join(f"{effort} in {role}" for role, effort in roles.items())
     if config.network.has_action_values:
         return (

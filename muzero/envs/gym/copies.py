@@ -34,9 +34,9 @@ def reseed(generators: list[Any], key: int, stratum: Stratum = ONLY_DRAW) -> Non
     """Seeds NumPy, Python and PyTorch generators in place, each differently."""
     for index, generator in enumerate(generators):
         seed = derived_key(key, index)
-        if stratum.count > 1:
+        if stratum.size > 1:
             if type(bits := getattr(generator, "bit_generator", None)) is np.random.PCG64:
-                bits.state = stratified_states(seed, stratum.count)[stratum.number]
+                bits.state = stratified_states(seed, stratum.size)[stratum.number]
                 continue
             seed = derived_key(seed, stratum.number)
         if isinstance(generator, np.random.Generator):

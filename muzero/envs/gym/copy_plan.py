@@ -11,7 +11,7 @@ from copy import deepcopy
 from enum import Enum
 from functools import cache
 from types import BuiltinFunctionType, FunctionType
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 
@@ -100,11 +100,11 @@ class CopyPlan:
 
     def _shallow_copy(self, value: Any) -> Callable[[Any], Any] | None:
         """Returns the function that copies a mutable part without its contents, if it is known."""
-        kind = type(value)
+        kind: Any = type(value)
         if kind is np.ndarray:
             return None if value.dtype.hasobject else np.ndarray.__copy__
         if kind in (list, deque, bytearray) or (kind in (dict, set) and self._are_constant(value)):
-            return kind.copy  # type: ignore[no-any-return]
+            return cast("Callable[[Any], Any]", kind.copy)
         return _copy_instance if _is_plain(kind) else None
 
 

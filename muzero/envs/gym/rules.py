@@ -246,14 +246,14 @@ class GymRules:
     def _sample(self, state: GymState, action: int, draws: Draws, is_last: bool = False) -> Samples:
         """Steps once for each draw. The caller restores the `_outside` generators."""
         distinct: dict[tuple[Any, ...], list[Outcome]] = {}
-        for number in range(draws.count):
-            stratum = Stratum(number, draws.count)
+        for number in range(draws.size):
+            stratum = Stratum(number, draws.size)
             reseed(self._outside, ~draws.key, stratum)
             outcome = self.step(state, action, draws.key, stratum=stratum, is_last=is_last)
-            if number == 0 and (draws.count == 1 or self._had_no_chance(draws.key, stratum)):
+            if number == 0 and (draws.size == 1 or self._had_no_chance(draws.key, stratum)):
                 return [(outcome, 1.0)]
             distinct.setdefault(outcome.appearance, []).append(outcome)
-        return [(same[0], len(same) / draws.count) for same in distinct.values()]
+        return [(same[0], len(same) / draws.size) for same in distinct.values()]
 
     def _had_no_chance(self, key: int, stratum: Stratum) -> bool:
         """Returns whether the last step drew no number, so that other draws would repeat it.

@@ -11,17 +11,17 @@ _WORD = 2**32
 
 
 class Stratum(NamedTuple):
-    """One of `count` draws with the same seed."""
+    """One of `size` draws with the same seed."""
 
     number: int
-    count: int  # type: ignore[assignment]
+    size: int
 
 
 ONLY_DRAW = Stratum(0, 1)
 
 
 @lru_cache(maxsize=64)
-def stratified_states(seed: int, count: int) -> list[dict[str, Any]]:
+def stratified_states(seed: int, count: int) -> list[Any]:
     """Returns `count` values for `PCG64.state`.
 
     Their first three words of 32 bits are a Latin hypercube sample. Those decide the first three

@@ -72,7 +72,7 @@ class SharedChance:
 
     def _branches(self, outcomes: Outcomes, draws: Draws) -> tuple[list[_Branch], bool]:
         """Returns the outcomes to follow, and whether they are a sample."""
-        rng, count = Random(draws.key), draws.count
+        rng, count = Random(draws.key), draws.size
         shares = [(outcome, share) for outcome, share in outcomes if share > 0.0]
         if is_sampled := len(shares) > count:
             limits = list(accumulate(share for _, share in shares[:-1]))

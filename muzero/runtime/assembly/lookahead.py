@@ -40,8 +40,9 @@ def make_deepening(
     """Returns the search of an agent with `model`, or None if that uses a tree or the policy."""
     if settings is None or not deepens(config, spec):
         return None
-    lookahead = _lookahead(config, model, settings)
-    return lookahead and Deepening(lookahead, is_exact=isinstance(model, NetworkRulesModel))
+    if (lookahead := _lookahead(config, model, settings)) is None:
+        return None
+    return Deepening(lookahead, is_exact=isinstance(model, NetworkRulesModel))
 
 
 def _suits(config: Config, spec: EnvSpec) -> bool:
