@@ -31,6 +31,7 @@ from muzero.runtime.local import LocalRuntime
 from muzero.runtime.periodic_evaluation.evaluator import evaluated_env
 from muzero.runtime.players import agent_player
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
+from muzero.train.resolve.command import with_values
 from muzero.train.resolve.order import Resolver
 from muzero.train.warm_start import match_tensors
 from muzero.weights import copy_state
@@ -39,18 +40,23 @@ logger = logging.getLogger(__name__)
 
 FRACTION = 0.05
 """Of the budget, for each contender."""
-MIN_MINUTES, MIN_STEPS = 5.0, 2_000
+MIN_MINUTES, MIN_STEPS = 8.0, 4_000
 """With a smaller budget, the contenders would hardly have begun to learn."""
 MAX_MINUTES, MAX_STEPS = 60.0, 25_000
 """A larger budget gets the race of this one, since the rest of its hardware waits."""
+NUM_GAMES, FIRST_POSITIONS = 32, 256
+"""With the usual numbers, a game in Python could take the whole race to fill the buffer."""
 LEAST_STEPS = 20
 """A contender with fewer learner steps, as in a very slow game, shows nothing."""
-POINTS_TO_KEEP, POINTS_TO_ADOPT = 0.35, 0.5
-"""What the hypothesis needs if it is the likelier layout, and if it is not. Its network is the
-larger one, so it starts more slowly, and gains on its rival in a longer run.
+POINTS_TO_KEEP, POINTS_TO_ADOPT = 0.35, 0.55
+"""What the hypothesis needs if it is the likelier layout, and if it is not. A tie changes nothing,
+and the rival needs the larger lead, because its small network starts faster.
 """
-SIMULATIONS, OPENING_MOVES = 16, 4
-GAMES_PER_ROUND, MAX_ROUNDS = 32, 4
+ONE_MOVE = {"selfplay.max_depth": 1, "search.num_chance_samples": 2}
+"""Both sides value every legal move once. Their own searches differ more than their networks do."""
+SIMULATIONS = 1
+OPENING_MOVES = 4
+GAMES_PER_ROUND, MAX_ROUNDS = 32, 8
 LONGEST_GAME = 8.0
 """In lengths of a random game, with room for the moves of chance. A longer game is a draw."""
 
@@ -178,7 +184,18 @@ def _shortened(resolver: Resolver, layout: str, whole: Config) -> Config:
     }
     if minutes is None:
         settings["learner.num_steps"] = round(FRACTION * min(whole.learner.num_steps, MAX_STEPS))
-    return resolver.complete(resolver.adapt_again(layout, settings))
+    config = resolver.complete(resolver.adapt_again(layout, settings))
+    first_batches = max(FIRST_POSITIONS, config.learner.batch_size)
+    return with_values(
+        config,
+        {
+            "selfplay.num_games": min(config.selfplay.num_games, NUM_GAMES),
+            "replay.min_size": min(config.replay.min_size, first_batches),
+            # It keeps the dynamics that it begins with, so it need not measure its model.
+            "search.switches_dynamics": False,
+            "selfplay.model_check_fraction": 0.0,
+        },
+    )
 
 
 def _train(name: str, config: Config) -> Contender:
@@ -197,6 +214,7 @@ def _match(first: Contender, second: Contender, needed: float) -> tuple[float, i
     note_stage("the match")
     players = []
     for builder, weights, num_steps in (first, second):
+        builder = Builder.of(with_values(builder.config, ONE_MOVE))
         agent = builder.agent(GAMES_PER_ROUND, SIMULATIONS)
         agent.model.load(weights, num_steps)
         players.append(agent_player(builder, agent))

@@ -34,7 +34,7 @@ def train(folder, name, *settings):
 def tiny_race(monkeypatch):
     """Lets a run of four learner steps race for two."""
     sizes = {"MIN_STEPS": 4, "FRACTION": 0.5, "LEAST_STEPS": 2, "MIN_MINUTES": 0.0}
-    for name, value in (sizes | {"GAMES_PER_ROUND": 4, "SIMULATIONS": 2}).items():
+    for name, value in (sizes | {"GAMES_PER_ROUND": 4, "MAX_ROUNDS": 2}).items():
         monkeypatch.setattr(race, name, value)
 
 
@@ -48,7 +48,7 @@ def draft():
     return resolver, resolver.complete(resolver.adapt(Composer(command("Draft"))))
 
 
-@pytest.mark.parametrize("budget", [{}, {"runtime.minutes": 5.0}, {"learner.num_steps": 2_000}])
+@pytest.mark.parametrize("budget", [{}, {"runtime.minutes": 8.0}, {"learner.num_steps": 4_000}])
 def test_an_uncertain_board_is_raced(draft, budget):
     resolver, config = draft
     assert race.plan_race(resolver, with_values(config, budget)).races
@@ -58,8 +58,8 @@ def test_an_uncertain_board_is_raced(draft, budget):
     ("settings", "reason"),
     [
         (group_settings("debug", "smoke"), "budget is below"),
-        ({"runtime.minutes": 4.9}, "budget is below"),
-        ({"learner.num_steps": 1_999}, "budget is below"),
+        ({"runtime.minutes": 7.9}, "budget is below"),
+        ({"learner.num_steps": 3_999}, "budget is below"),
         ({"replay.max_env_steps": 10**6}, "replay.max_env_steps"),
         ({"data.paths": ["games"]}, "recorded data"),
         ({"league.folder": "league"}, "league"),
