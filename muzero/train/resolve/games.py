@@ -5,6 +5,7 @@ from dataclasses import replace
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.networks import MLPConfig
 from muzero.config.presets import block
+from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env, why_no_matches
 from muzero.envs.task.description import TaskDescription
@@ -61,12 +62,10 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     budget = config.replay.max_env_steps
     if budget and learns_model and "debug" not in command.given and not config.data.paths:
         command = _fit_budget(command, budget)
-    elif num_moves := _opening_moves(command, task, follows_rule):
+    elif num_moves := _opening_moves(command.config, task, follows_rule):
+        fraction = command.chosen.get("selfplay.opening_fraction", OPENING_FRACTION)
         command = command.choose(
-            {
-                "selfplay.opening_fraction": OPENING_FRACTION,
-                "selfplay.max_opening_moves": num_moves,
-            },
+            {"selfplay.opening_fraction": fraction, "selfplay.max_opening_moves": num_moves},
             f"random games last {task.game_length:.0f} moves",
         )
     if follows_rule:
@@ -98,10 +97,8 @@ def _fit_elo(command: Command, spec: EnvSpec) -> Command:
     return command.choose({"evaluation.elo": True}, "random play is soon always beaten")
 
 
-def _opening_moves(command: Command, task: TaskDescription, follows_rule: bool) -> int:
-    if command.chosen.get("selfplay.opening_fraction") == 0.0:
-        return 0
-    is_strong = follows_rule and size_level(command.config) >= STRONG_LEVEL
+def _opening_moves(config: Config, task: TaskDescription, follows_rule: bool) -> int:
+    is_strong = follows_rule and size_level(config) >= STRONG_LEVEL
     fraction = STRONG_OPENING_LENGTH if is_strong else OPENING_LENGTH
     return min(round(fraction * task.game_length), MAX_OPENING_MOVES)
 
