@@ -35,7 +35,7 @@ def test_dry_run_gives_a_reason_for_every_automatic_setting(
     tmp_path, command, algorithm, network, reason, setting
 ):
     out = printed(f"{command} --dry-run run_dir=run", tmp_path).out
-    assert f"algorithm: {algorithm} (" in out and f"network:   {network} with" in out
+    assert f"algorithm: {algorithm}" in out and f"network:   {network} with" in out
     assert any(reason in part and f"    {setting}" in part for part in out.split("\n\n"))
     assert not list(tmp_path.iterdir())
     command = command if "env=" in command else f"env=open_spiel {command}"

@@ -190,7 +190,9 @@ def test_a_run_learns_the_chance_of_positions_that_never_repeat(
     config = resolved(library, **kwargs)
     task = saved_interface(config.env)[TASK]
     assert (task["has_chance"], task["has_hidden_information"]) == (has_chance, is_hidden)
-    assert config.search.max_depth == (1 if has_chance else None)
+    assert (config.search.max_learned_depth or config.search.max_depth) == (
+        1 if has_chance else None
+    )
 
 
 @pytest.mark.medium

@@ -83,7 +83,9 @@ def test_ladder_rates_the_checkpoints(run, tmp_path):
 def test_player_moves_as_the_loaded_agent_does(run):
     agent = muzero.load_agent(run)
     states = [after(game_of("Climb"), seed) for seed in range(6)]
-    expected = [agent.choose(x.node.observation, x.node.info).action for x in states]
+    expected = [
+        agent.choose(x.node.observation, x.node.info, env=x.running().env).action for x in states
+    ]
     assert load_player(run).select(states, range(6)) == expected
 
 
