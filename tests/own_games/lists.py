@@ -63,7 +63,7 @@ class Row(Game):
 
 
 class Draft(Game):
-    """Players take six of 36 cards each, and the higher sum wins. A list shows each one's cards."""
+    """Players take one of four offered cards, and the higher sum wins. Two lists show the hands."""
 
     action_space = spaces.Discrete(36)
     observation_space = codes(0, 1, 72)
@@ -73,14 +73,15 @@ class Draft(Game):
         self.hands = np.zeros((2, 36), np.int8)
 
     def moves(self):
-        return np.flatnonzero(self.hands.sum(0) == 0).tolist()
+        free = np.flatnonzero(self.hands.sum(0) == 0)
+        return np.roll(free, int(free @ free))[:4].tolist()
 
     def play(self, action):
         self.hands[0, action] = 1
         own, other = self.hands @ self.WORTH
         self.hands = self.hands[::-1]
         self.player = 1 - self.player
-        return float(np.sign(own - other)) if self.hands.sum() == 12 else None
+        return float(np.sign(own - other)) if self.hands.sum() == 20 else None
 
     def see(self):
         return self.hands.flatten()
@@ -104,7 +105,7 @@ class Shuffled(Row):
 class Table(Draft):
     """The two lists are the rows of one array."""
 
-    observation_space = spaces.Dict(hands=codes(0, 1, 2, 36), taken=codes(0, 12))
+    observation_space = spaces.Dict(hands=codes(0, 1, 2, 36), taken=codes(0, 20))
 
     def see(self):
         return {"hands": self.hands.copy(), "taken": np.array(self.hands.sum(), np.int8)}

@@ -135,6 +135,20 @@ def test_the_run_continues_from_the_winner_and_records_the_race(monkeypatch, tmp
     assert saved_layout(warm.env).name == "counts" and RACE not in saved_interface(warm.env)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "winner"), [("Draft", "counts"), ("Row", "board")])
+def test_a_false_board_loses_its_race_and_a_real_one_stays(tmp_path, name, winner):
+    class Stop(muzero.Callback):
+        def on_log(self, step, metrics):
+            return False
+
+    sizes = "learner.num_steps=4000", "learner.batch_size=32", "runtime.log_interval=1"
+    muzero.train(*command(name), *QUICK, *sizes, f"run_dir={tmp_path}", callbacks=[Stop()])
+    env = load_config(tmp_path).env
+    assert saved_interface(env)[RACE]["learner_steps"] == {"board": 200, "counts": 200}
+    assert saved_layout(env).name == winner, saved_interface(env)[RACE]["summary"]
+
+
 @pytest.mark.usefixtures("tiny_race")
 def test_a_seeded_run_with_a_race_is_reproducible(tmp_path):
     folders = tmp_path / "first", tmp_path / "second"
