@@ -48,10 +48,12 @@ NUM_GAMES, FIRST_POSITIONS = 32, 256
 """With the usual numbers, a game in Python could take the whole race to fill the buffer."""
 LEAST_STEPS = 20
 """A contender with fewer learner steps, as in a very slow game, shows nothing."""
-POINTS_TO_KEEP, POINTS_TO_ADOPT = 0.35, 0.55
+POINTS_TO_KEEP, POINTS_TO_ADOPT = 0.45, 0.55
 """What the hypothesis needs if it is the likelier layout, and if it is not. A tie changes nothing,
-and the rival needs the larger lead, because its small network starts faster.
+since a small network starts faster but need not stay ahead.
 """
+POINTS_WITH_SYMMETRIES = 0.35
+"""To keep a layout whose axes have passed the test of a rotation or a reflection."""
 ONE_MOVE = {"selfplay.max_depth": 1, "search.num_chance_samples": 2}
 """Both sides value every legal move once. Their own searches differ more than their networks do."""
 SIMULATIONS = 1
@@ -114,7 +116,9 @@ def race(resolver: Resolver, config: Config) -> Config:
     with _stoppable(), showing_progress("race"):
         contenders = {name: _train(name, each) for name, each in short.items()}
         first, second = contenders[hypothesis.layout], contenders[hypothesis.rival]
-        needed = POINTS_TO_KEEP if hypothesis.layout == default else POINTS_TO_ADOPT
+        needed = POINTS_TO_ADOPT
+        if hypothesis.layout == default:
+            needed = POINTS_WITH_SYMMETRIES if first.builder.spec.symmetries else POINTS_TO_KEEP
         points, num_games = _match(first, second, needed)
     winner = hypothesis.layout if points >= needed else hypothesis.rival
     outcome = f"and needed {needed:.0%}"
@@ -156,9 +160,9 @@ def _obstacle(config: Config) -> str | None:
     return next((reason for reason, applies in reasons.items() if applies), None)
 
 
-def _layout(config: Config) -> str | None:
+def _layout(config: Config) -> str:
     layout = saved_layout(config.env)
-    return layout.name if layout and layout.has_network(config.network) else None
+    return layout.name if layout and layout.has_network(config.network) else "none"
 
 
 def _other(hypothesis: Hypothesis, config: Config) -> str:

@@ -95,7 +95,7 @@ def test_a_dry_run_announces_the_race(capsys):
 @pytest.mark.usefixtures("tiny_race")
 @pytest.mark.parametrize(
     ("name", "points", "winner"),
-    [("Draft", 0.4, "board"), ("Shuffled", 0.55, "board")],
+    [("Row", 0.4, "board"), ("Draft", 0.46, "board"), ("Shuffled", 0.55, "board")],
 )
 def test_a_narrow_lead_does_not_cost_a_likely_board(monkeypatch, tmp_path, name, points, winner):
     with_points(monkeypatch, points)
