@@ -168,7 +168,8 @@ class Board(GameLayout):
         """Keeps the planes, the view and the counters that the source was trained with."""
         theirs = saved_layout(source.env)
         if not isinstance(theirs, Board):
-            return replace(self, **dict.fromkeys(_OF_WEIGHTS, False))
+            flags: dict[str, Any] = dict.fromkeys(_OF_WEIGHTS, False)
+            return replace(self, **flags)
         of_frames = "name", "encoding", "kwargs"
         is_same = all(
             getattr(source.env, x, None) == getattr(config.env, x, None) for x in of_frames
