@@ -208,7 +208,8 @@ class CountNetwork(CategoricalNetwork):
             bias = bias.unflatten(0, (self._num_sides, -1))[:, first:].flatten()
         outputs = F.linear(self.trunk(self.features(position, player)), weight, bias)
         if self._num_sides == 2:
-            outputs = torch.where(player[:, None] == 0, *outputs.chunk(2, 1))
+            first_side, second_side = outputs.chunk(2, 1)
+            outputs = torch.where(player[:, None] == 0, first_side, second_side)
         parts = num_logits, num_logits, *self._scalars
         policy, legal, value, reward, end = outputs.split(parts, 1)
         return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0])
