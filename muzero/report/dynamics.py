@@ -74,8 +74,7 @@ def described_use(changes: Sequence[Change], learner_step: int) -> str:
 
 def model_verdict(config: Config, table: MetricsTable, run_dir: Path) -> str:
     """Returns what the search has used, and what is wrong with the final model, if anything."""
-    steps = table.get("learner_step", ())
-    step = int(steps[-1]) if len(steps) else 0
+    step = int(max(table.get("learner_step", ()), default=0))
     sentences = [described_use(changes_of(run_dir, step), step)]
 
     search = config.search

@@ -166,7 +166,8 @@ class ModelCheck:
         real = self._evaluate(before[move], moves.reward, moves.turn, moves.frames, masks)
         if not self._has_chance:
             return real
-        means = (np.bincount(move, weight * x) for x in (real.reward, real.qvalue, real.continues))
+        parts = real.reward, real.qvalue, real.continues
+        means: list[Array] = [np.bincount(move, weight * part) for part in parts]
         return Results(*means)
 
     def _evaluate(
@@ -217,7 +218,8 @@ class ModelCheck:
             return
 
         (real,) = samples
-        assert predicted.latent is not None and predicted.policy is not None
+        assert predicted.policy is not None and real.policy is not None
+        assert predicted.latent is not None and real.latent is not None
         goes_on = real.continues != 0.0
         is_wrong = (np.abs(predicted.latent - real.latent) >= EXACT).any(axis=1)
         distance = np.abs(predicted.policy - real.policy).sum(axis=1) / 2
