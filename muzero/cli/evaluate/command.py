@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 
 from muzero.cli.command import run_command
 from muzero.cli.evaluate.arguments import AtariArguments, EvaluateArguments, LadderArguments
-from muzero.config.algorithms import read_reports
 from muzero.host import engine_command
 from muzero.storage.runs import check_checkpoint, results_folder, run_folder
 
@@ -260,6 +259,8 @@ def _spread(values: list[float]) -> dict[str, float]:
 
 def describe(report: dict[str, Any]) -> str:
     """Formats a report as one line of text."""
+    from muzero.config.algorithms import read_reports  # Ctrl-C is not yet handled at the top
+
     if (own := read_reports("describe", report)) is not None:
         return str(own)
     if "episodes" in report:

@@ -24,6 +24,7 @@ from muzero.envs.task.conversion import TOLERANCE, Fault, Values
 from muzero.envs.task.games import value_scales
 from muzero.layouts.arrays import CLEARLY_LESS, Array, aligned, arrays_of, paired
 from muzero.layouts.base import GameLayout, Match, Model
+from muzero.layouts.counts.limits import FACTOR_STEPS, LARGEST_COUNT
 from muzero.layouts.registry import register_layout
 
 if TYPE_CHECKING:
@@ -41,10 +42,6 @@ REAL_STEPS = 32
 """A real or a very large number among counts is predicted in this many steps of its range."""
 MAX_CATEGORIES = 16
 """A longer one-hot group is read as a number, such as a score."""
-FACTOR_STEPS = 2.0**24
-"""Scale of the fixed-point numbers in which a network holds `Counts.factors`."""
-LARGEST_COUNT = 2.0**24
-"""Larger counts are clamped, so that no observation can make a loss overflow."""
 MAX_PAIRED = 1_024
 """With more varying counts, the search for those that trade places would take too long."""
 MAX_GATES = 2**17

@@ -7,6 +7,7 @@ Shapes: `B` batch size, `F` counts of a frame, `N` counts of a position, `A` act
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 import torch
@@ -16,13 +17,16 @@ from torch.nn import functional as F
 from muzero.config.networks import MLPConfig
 from muzero.layouts.board.transition import COPY_LOGIT, GAIN, HIDDEN_SIZE
 from muzero.layouts.counts.features import CountFeatures
-from muzero.layouts.counts.layout import FACTOR_STEPS, LARGEST_COUNT, Counts
+from muzero.layouts.counts.limits import FACTOR_STEPS, LARGEST_COUNT
 from muzero.network.base import NetworkSpec
 from muzero.network.changes.categorical import RULE_GAIN, CategoricalNetwork, Change, Reading
 from muzero.network.layers import zero_init
 from muzero.network.mlp import Trunk
 from muzero.network.support import Support
 from muzero.network.transition import Outcome
+
+if TYPE_CHECKING:
+    from muzero.layouts.counts.layout import Counts
 
 INITIAL_GATE = 0.3
 """Below 1, so that the few counts which matter to an action soon stand out from the others."""
@@ -118,7 +122,7 @@ class CountNetwork(CategoricalNetwork):
         hidden_sizes: Sequence[int],
         norm: str,
     ) -> None:
-        counts = Counts.of(spec)
+        counts = cast("Counts", spec.state_layout)
         self._num_counts = len(counts.lowest)
         self._num_earlier = spec.num_stacked_frames - 1
         bounds = np.stack((counts.lowest, counts.highest))
