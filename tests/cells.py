@@ -51,6 +51,6 @@ def use(name: str, feature: str, folder: Path, plain: Path, *settings: str) -> m
     # A named algorithm would not give way to the latent model.
     borrows = name in ALGORITHMS and feature in row_of(name).borrows
     run = train(name, folder / "run", *words, *settings, is_named=not borrows)
-    trained = algorithm_of(load_config(run.folder)).label
+    trained = algorithm_of(load_config(run.folder)).name
     assert trained == ("latent" if borrows else row_of(name).name)
     return run

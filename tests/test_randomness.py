@@ -88,6 +88,8 @@ HARMLESS = {
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
     "muzero/learner/step.py": ["torch.Generator"],  # likewise
     "muzero/evaluation/rollouts.py": ["random"],  # a seeded `Random`, which is faster than NumPy's
+    "muzero/envs/gym/strata.py": ["random"],  # likewise
+    "muzero/envs/open_spiel/chance.py": ["random"],  # likewise
     # These seed the generators that a user's environment may use.
     "muzero/envs/gym/check_copies.py": ["random", "np.random.seed"],
     "muzero/envs/global_generators.py": [

@@ -24,7 +24,7 @@ from muzero.config.store import (
     plain_settings,
     save_config,
 )
-from muzero.config.suggest import explain_unknown, setting_names
+from muzero.config.suggest import _REPLACED, explain_unknown, setting_names
 from tests.typed import run_as_command, type_command
 
 ROOT = Path(__file__).parents[2]
@@ -138,9 +138,11 @@ def test_settings_and_extras_in_all_messages_exist():
     sections = {name.partition(".")[0] for name in setting_names(Config) if "." in name}
     setting = re.compile(rf"(?<![\w./-])((?:{'|'.join(sections)})\.[a-z_0-9]+)=(\w[\w.-]*\w|\w)?")
     groups, wrong, num_checked = config_groups(), {}, 0
-    # The arguments of `muzero.train(env=...)` are Python objects, not options.
-    choice = re.compile(rf"(?<![\w./-])(?<!train\()({'|'.join(groups)})=(\w+)")
+    # The arguments of `muzero.train(env=...)` and `choose(..., env=...)` are Python objects.
+    choice = re.compile(rf"(?<![\w./-])(?<!train\()({'|'.join(groups)})=(?!env\))(\w+)")
     for place, text in messages():
+        if text in _REPLACED:  # a former spelling, which is looked up and never advised
+            continue
         for key, value in setting.findall(text):
             num_checked += 1
             problem = explain_unknown([f"{key}="]) or (value and explain_value([f"{key}={value}"]))

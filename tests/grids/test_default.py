@@ -36,7 +36,7 @@ def odd(kind):
     ],
 )
 def test_the_algorithm_of_a_command(command, algorithm):
-    assert algorithm_of(adapted(*command)).label == algorithm
+    assert algorithm_of(adapted(*command)).name == algorithm
 
 
 @pytest.mark.parametrize(
@@ -54,7 +54,7 @@ def test_the_algorithm_of_a_command(command, algorithm):
 )
 def test_the_log_says_why_a_grid_keeps_action_values(command, reason, caplog):
     with caplog.at_level(logging.INFO):
-        assert algorithm_of(adapted(*command)).label == "action_values"
+        assert algorithm_of(adapted(*command)).name == "action_values"
     assert reason in caplog.text
 
 

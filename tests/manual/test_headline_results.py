@@ -22,8 +22,11 @@ def test_atari_row_shows_the_interquartile_means_of_the_untuned_games() -> None:
 
 
 def test_open_spiel_row_counts_the_good_the_bad_and_the_uninformative_games() -> None:
-    good, bad, weak = (row(RESULTS, x) for x in ("At least 75 %", "Below 50 %", "too weak"))
+    table = RESULTS[RESULTS.index("| `amazons`") : RESULTS.index("| At least 75 %")]
+    points = [int(re.match(r"\d+", line.split("|")[6].strip())[0]) for line in table.splitlines()]
+    good = int(row(RESULTS, "At least 75 %")[5].split()[0])
 
-    assert re.findall(r"`(\w+)`", weak[2]) == ["gomoku", "havannah", "mnk"]
+    counts = [good, sum(x < 50 for x in points), sum(x >= 75 for x in points) - good]
     cells = " ".join(row(README, "OpenSpiel games")[1:])
-    assert re.findall(r" in (\d+)", cells) == [good[1], bad[1], weak[1]]
+    assert len(points) == 37
+    assert [int(x) for x in re.findall(r" in (\d+)", cells)] == counts

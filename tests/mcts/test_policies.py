@@ -44,6 +44,7 @@ def test_settings_match_names_and_defaults_of_search_config():
     running = {"num_threads", "pipelined", "bfloat16", "device", "cuda_graph", "backend"}
     sampling = {"num_sampled_actions", "wide_sample_share", "evaluates_mode"}  # of SampledModel
     model = {"dynamics", "num_chance_samples", "revisit_cost", "idle_reward"}
+    model |= {"switches_dynamics", "max_learned_depth"}
     assert extra == running | sampling | model | {"root_value"}
 
 

@@ -7,6 +7,7 @@ import muzero
 from muzero.cli.check_env import main as check_env
 from muzero.config.compose import compose
 from muzero.config.store import load_config
+from muzero.envs.gym import copy_plan
 from muzero.envs.registry import make_env
 from muzero.evaluation.episodes import evaluate_episodes
 from muzero.play.analyst import Analyst, RunCheckpoints
@@ -117,6 +118,7 @@ def test_selfplay_spot_checks_copies(monkeypatch):
     given = settings("Walk", "targets.discount=0.9", "selfplay.num_games=4", "debug=smoke")
     selfplay = Builder.of(compose(given)).selfplay()
     monkeypatch.setattr(Walk, "__deepcopy__", lambda self, memo: _new_walk(), raising=False)
+    monkeypatch.setattr(copy_plan, "_is_plain", copy_plan._is_plain.__wrapped__)  # it is cached
     with pytest.raises(ValueError, match="of the episode with seed"):
         [selfplay.play(0) for _ in range(50)]
 

@@ -120,7 +120,7 @@ def test_the_summary_gives_each_fallback_a_cause_and_a_remedy(task, settings, ca
 
 def test_the_log_names_the_algorithm_that_trains(caplog):
     caplog.set_level("INFO")
-    resolved(NAMED)
+    resolved(f"{NAMED} network=mlp_wide")
     assert "Using algorithm=latent" in caplog.text and "Using algorithm=muzero" not in caplog.text
 
 
