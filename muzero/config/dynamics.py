@@ -13,6 +13,12 @@ def use_dynamics(search: SearchConfig, dynamics: str) -> None:
         search.max_depth = search.max_learned_depth if dynamics == "learned" else None
 
 
+def stop_copying(search: SearchConfig) -> None:
+    """Selects the learned model for good, so that nothing needs copies of the game."""
+    search.switches_dynamics = False
+    use_dynamics(search, "learned")
+
+
 def searched_note(search: SearchConfig) -> str:
     """Returns the words that follow the effort per move in the first line of a command."""
     return " with the rules" if search.dynamics == "rules" else ""
@@ -28,5 +34,4 @@ def keep_explicit(config: Config, names: Collection[str]) -> None:
         search.switches_dynamics = False
         use_dynamics(search, search.dynamics)
     elif may_stop and switching_obstacle(config):
-        search.switches_dynamics = False
-        use_dynamics(search, "learned")
+        stop_copying(search)

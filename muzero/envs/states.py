@@ -11,6 +11,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, FloatArray
+from muzero.envs.copy_failures import CopyGuard
 
 State = Any
 """A simulator state, such as a `pyspiel.State`."""
@@ -47,8 +48,11 @@ class StatesEnv(Protocol):
 class SpotCheckedEnv(Protocol):
     """A `BatchedEnv` whose copies depend on the user's code, and so can be wrong."""
 
-    def spot_check(self, rules: "GameRules") -> None:
-        """Makes `step` compare some results with those of `rules`, and raise if they differ."""
+    def spot_check(self, rules: "GameRules", guard: CopyGuard | None = None) -> None:
+        """Makes `step` compare some results with those of `rules`, and raise if they differ.
+
+        If `guard` catches the error, the real step is completed.
+        """
         ...
 
 

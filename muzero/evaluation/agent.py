@@ -8,18 +8,19 @@ import math
 import time
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from copy import deepcopy
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
 
 import numpy as np
 import numpy.typing as npt
 
 from mcts import Model, Search, SearchSettings, run
-from mcts.base import BoolArray, FloatArray
+from mcts.base import BoolArray, FloatArray, RootOutput, SearchOutput
 from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
+from muzero.envs.copy_failures import CopyGuard, fallback_warning
 from muzero.envs.seats import masked_softmax
 from muzero.envs.states import STATE, State
-from muzero.evaluation.acting import Actor, Effort, Memory, Single
+from muzero.evaluation.acting import Actor, Decision, Effort, Memory, Single
 from muzero.evaluation.choice import Choice, Frames
 from muzero.evaluation.explaining import planned_choice, searched_choice
 from muzero.evaluation.histories import MOST_EPISODES, Histories
@@ -47,6 +48,9 @@ __all__ = [
 ]
 
 logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
+WITHOUT_COPIES = "This agent searches its learned model instead of the rules, and may be weaker"
 
 
 class BatchedAgent(Protocol):
@@ -129,7 +133,10 @@ class Agent:
         )
         self.stateless_actor: Actor | None = None
         """Searches the learned model for positions without the state that `actor` needs."""
+        self.copy_guard = CopyGuard(tolerates=False)
+        """If it catches a failure, `stateless_actor` decides all later positions."""
         self._has_advised = False
+        self._has_reported_failure = False
         self.model = model
         self.settings = settings
         self.batch_size = batch_size
@@ -181,7 +188,7 @@ class Agent:
             raise ValueError("this agent has no environment: load one with muzero.load_agent")
         env = make_single(self.env_config, render_mode)
         if isinstance(self.model, RulesModel) and isinstance(self.model.rules, GymRules):
-            return StateInInfo(env, self.model.rules)
+            return StateInInfo(env, self.model.rules, self.copy_guard)
         return env
 
     def reseed(self, seed: int) -> None:
@@ -228,7 +235,7 @@ class Agent:
             )
         if seconds is not None and not seconds > 0.0:
             raise ValueError(f"seconds={seconds}: must be above 0, or None for no time limit")
-        deadline = time.monotonic() + (seconds or math.inf)
+        start = time.monotonic()
         if previous_action is None:
             previous_action = self._previous_action
         info = {**(info or {}), PREVIOUS_ACTION: previous_action}
@@ -242,17 +249,21 @@ class Agent:
             raise ValueError("there is no legal action here: the episode is over")
         observation = self.frames.see(seen.observation[0])
         (memory,) = self._recall([None])
-        actor = self._actor_for(seen.states)
-        if seconds is not None:
-            deadline += actor.warm_up(observation, legal, seen.states)
-        decision = actor.decide(
-            observation,
-            legal,
-            seen.states,
-            [memory],
-            is_due=None if seconds is None else lambda: time.monotonic() >= deadline,
-            single=None if seconds is None else Single(seen.line, MAX_SIMULATIONS),
-        )
+
+        def decide(actor: Actor) -> tuple[Actor, Decision]:
+            deadline = start + (seconds or math.inf)
+            if seconds is not None:
+                deadline += actor.warm_up(observation, legal, seen.states)
+            return actor, actor.decide(
+                observation,
+                legal,
+                seen.states,
+                [memory],
+                is_due=None if seconds is None else lambda: time.monotonic() >= deadline,
+                single=None if seconds is None else Single(seen.line, MAX_SIMULATIONS),
+            )
+
+        actor, decision = self._with_actor(seen.states, decide)
         if decision.searched is None:
             choice = planned_choice(actor, self.translator, memory.plan.moves, legal[0])
         else:
@@ -360,13 +371,15 @@ class Agent:
         if self.actor.search is None:
             raise ValueError("an agent that plays without a search has no search policy")
         seen, legal = self._read(observation, legal, states, None)
-        actor = self._actor_for(seen.states)
-        assert actor.search is not None
-        if actor.deepening is not None:
-            root, output, _ = actor.deepening.run(seen.observation, legal, seen.states)
-        else:
+
+        def search(actor: Actor) -> tuple[RootOutput, SearchOutput]:
+            assert actor.search is not None
+            if actor.deepening is not None:
+                return actor.deepening.run(seen.observation, legal, seen.states)[:2]
             root = plant_roots(actor.model, seen.observation, seen.states, legal)
-            output = run(actor.search, actor.model, root, legal)
+            return root, run(actor.search, actor.model, root, legal)
+
+        root, output = self._with_actor(seen.states, search)
         network = seen.numbering.columns(masked_softmax(root.prior_logits, legal), seen.to_play)
         return network, seen.numbering.columns(output.policy, seen.to_play)
 
@@ -412,9 +425,23 @@ class Agent:
         if memories is None and self.translator and self.actor.follows_plans:
             # The tree search would not solve a puzzle, so each position gets a new plan.
             memories = [Memory() for _ in legal]
-        decision = self._actor_for(states).decide(observation, legal, states, memories)
+        decision = self._with_actor(
+            states, lambda actor: actor.decide(observation, legal, states, memories)
+        )
         decision.record(memories)
         return decision.actions, decision.values
+
+    def _with_actor(self, states: Sequence[State] | None, search: Callable[[Actor], T]) -> T:
+        """Calls `search` with the actor for these states, and again if a copy fails in it."""
+        guard = self.copy_guard
+        if guard.failure is None:
+            with guard.catching():
+                return search(self._actor_for(states))
+        assert guard.failure is not None and self.stateless_actor is not None
+        if not self._has_reported_failure:
+            self._has_reported_failure = True
+            logger.warning("%s", fallback_warning(guard.failure, WITHOUT_COPIES))
+        return search(self.stateless_actor)
 
     def _actor_for(self, states: Sequence[State] | None) -> Actor:
         if states is not None or self.stateless_actor is None:

@@ -9,9 +9,10 @@ from pathlib import Path
 from typing import Self
 
 from muzero.checkpoint import CheckpointManager
-from muzero.config.dynamics import use_dynamics
+from muzero.config.dynamics import stop_copying, use_dynamics
 from muzero.config.schema import Config
 from muzero.config.store import CONFIG_FILE, save_changes
+from muzero.envs.copy_failures import fallback_warning
 from muzero.host.interrupt import raise_if_interrupted
 from muzero.metrics import MetricsLogger, Row
 from muzero.metrics.progress import Progress
@@ -49,6 +50,8 @@ class Runtime(ABC):
         )
         self.metrics = MetricsLogger(run_dir, config.logger)
         self.model_judge = ModelJudge(config, run_dir, self.metrics)
+        self._copy_failure: str | None = None
+        """Why copies of the game have failed, once self-play has reported that."""
         self._intervals = Intervals(config)
         self._progress: Progress | None = None
         self._stop_step: int | None = None
@@ -115,6 +118,7 @@ class Runtime(ABC):
             before = self.learner_step
             self._advance()
             self._revise_guesses()
+            self._give_up_failed_copies()
             self._judge_model()
             self._update_intervals(before)
             progress.seconds_left = self._seconds_left
@@ -239,6 +243,17 @@ class Runtime(ABC):
             self._log(warning, logging.WARNING)
         if config.search.max_depth != depth:
             self._rebuild_searches()
+
+    def _give_up_failed_copies(self) -> None:
+        """Continues with only the learned model if a copy of the game has failed in self-play."""
+        if self._copy_failure is None or not self.config.search.switches_dynamics:
+            return
+        stop_copying(self.config.search)
+        self.model_judge.begin(self.learner_step)
+        self._save_revision()
+        change = f"From learner step {self.learner_step:,}, the run uses only the learned model"
+        self._log(fallback_warning(self._copy_failure, change), logging.WARNING)
+        self._rebuild_searches()
 
     def _judge_model(self) -> None:
         """Switches between the rules and the learned model if the measurements call for that."""

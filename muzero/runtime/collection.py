@@ -19,6 +19,7 @@ from muzero.replay.storage import RootPositions
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import Child
 from muzero.selfplay import Totals
+from muzero.selfplay.selfplay import copy_failure_of
 from muzero.weights import Arrays
 from reanalyze import Refreshed
 from reanalyze.single_player import PoolRefresher
@@ -66,6 +67,8 @@ class Collected:
     """Time that the chunk spent on compiling kernels."""
     warnings: Sequence[str] = ()
     """Those of `ConversionCheck`, for the log of the run."""
+    copy_failure: str | None = None
+    """Why a copy of the game has failed. Self-play pauses until the run gives up copies."""
 
 
 class LocalCollector:
@@ -105,7 +108,9 @@ class LocalCollector:
                 refreshed = self.refresher.refresh(work.positions)
         self._is_midway = False
         totals = replace(self.selfplay.totals)
-        return Collected(segments, refreshed, totals, compile_seconds() - compiled_before, warnings)
+        compiled = compile_seconds() - compiled_before
+        failure = copy_failure_of(self.selfplay)
+        return Collected(segments, refreshed, totals, compiled, warnings, failure)
 
     def report(self) -> dict[str, float]:
         """Returns self-play's metrics, and the fraction of time worked since the last call."""

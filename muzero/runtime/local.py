@@ -338,6 +338,7 @@ class LocalRuntime(Runtime):
         with self.timer.measure("selfplay"):  # the learner is blocked here
             collected = self.collector.finish()
         self._totals = collected.totals
+        self._copy_failure = collected.copy_failure
         for warning in collected.warnings:
             self._log(warning, logging.WARNING)
         with self.timer.measure("replay"):

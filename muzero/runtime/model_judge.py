@@ -38,7 +38,7 @@ class ModelJudge:
         self._changes: list[Change] = []
 
     def begin(self, learner_step: int) -> None:
-        """Records what the search starts with, which the command of a resume may have changed."""
+        """Records what the search uses from now on, which a resume or a failed copy may change."""
         search, changes = self._config.search, self._changes
         if changes or search.switches_dynamics:
             if not changes or changes[-1].dynamics != search.dynamics:

@@ -7,18 +7,20 @@ from pathlib import Path
 from torch import Tensor
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
-from muzero.config.dynamics import use_dynamics
+from muzero.config.dynamics import stop_copying, use_dynamics
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.config.store import load_config
 from muzero.config.validate import check_for_playing
+from muzero.envs.copy_failures import CopyGuard, fallback_warning
 from muzero.envs.registry import make_game_frames
 from muzero.envs.resizing import with_current_size
-from muzero.evaluation.agent import Agent
+from muzero.evaluation.agent import WITHOUT_COPIES, Agent
 from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import choose_device
+from muzero.runtime.assembly.simulator import check_copies_briefly
 from muzero.runtime.best_episode import best_episode
 from muzero.runtime.fit import check_fit
 from muzero.storage.exported import exported_step
@@ -73,12 +75,23 @@ def _sets_search(override: str) -> bool:
 
 
 def follow_checkpoint(config: Config, checkpoint: Checkpoint, *, trains: bool = False) -> None:
-    """Selects in place the dynamics that a run that switches was searching at this checkpoint."""
+    """Selects in place the dynamics that a run that switches was searching at this checkpoint.
+
+    Unless it `trains`, an agent whose copies fail their check gets the learned model.
+    """
     search = config.search
     if search.switches_dynamics and "config" in checkpoint.parts:  # an export's config has them
         use_dynamics(search, checkpoint.json("config")["search"]["dynamics"])
-    if search.dynamics == "learned" and not trains:
-        search.switches_dynamics = False  # so the agent needs no copies
+    if trains or not search.switches_dynamics:
+        return
+    guard = CopyGuard(tolerates=True)
+    if search.dynamics == "rules":
+        with guard.catching():
+            check_copies_briefly(config)
+    if guard.failure:
+        logger.warning("%s", fallback_warning(guard.failure, WITHOUT_COPIES))
+    if guard.failure or search.dynamics == "learned":
+        stop_copying(search)
 
 
 def selects_best(run_dir: Path, checkpoint: str, step: int | None) -> bool:

@@ -15,13 +15,16 @@ class Revision(NamedTuple):
     graph_simulations: int
     max_depth: int | None
     dynamics: str
+    switches_dynamics: bool
 
     @classmethod
     def of(cls, config: Config) -> "Revision":
         """Returns their current values."""
         search = config.search
         plans = config.evaluation.graph_simulations
-        return cls(search.revisit_cost, plans, search.max_depth, search.dynamics)
+        return cls(
+            search.revisit_cost, plans, search.max_depth, search.dynamics, search.switches_dynamics
+        )
 
     def apply(self, config: Config) -> None:
         """Writes these values into `config`."""
@@ -29,6 +32,7 @@ class Revision(NamedTuple):
         config.evaluation.graph_simulations = self.graph_simulations
         config.search.max_depth = self.max_depth
         config.search.dynamics = self.dynamics
+        config.search.switches_dynamics = self.switches_dynamics
 
 
 def revise(config: Config, totals: Totals) -> list[str]:

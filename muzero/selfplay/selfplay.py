@@ -12,6 +12,7 @@ import numpy.typing as npt
 
 from muzero.config.schema import SelfPlayConfig
 from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
+from muzero.envs.copy_failures import CopyGuard
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import State, states_of
 from muzero.inference.rules import RulesModel, model_input, takes_mask
@@ -43,6 +44,8 @@ class SelfPlay:
     Args:
         searcher: Must support the `B` games of `env`.
         make_explorers, make_recorder: Called again if all episodes have to be restarted.
+        copy_guard: Once it has caught a failure, `play` does nothing. The games keep their state,
+            from which self-play with the learned model continues them.
         keeps_best_episode: See `BestEpisode`. It needs one player and discrete actions.
     """
 
@@ -56,6 +59,7 @@ class SelfPlay:
         make_recorder: Callable[[], Recorder],
         checks: GuessChecks,
         model_check: ModelCheck | None = None,
+        copy_guard: CopyGuard,
         keeps_best_episode: bool,
         seed: np.random.SeedSequence,
     ) -> None:
@@ -69,6 +73,7 @@ class SelfPlay:
         self._make_recorder = make_recorder
         self._checks = checks
         self._model_check = model_check
+        self.copy_guard = copy_guard
 
         self.totals = Totals()
         self._tally = Tally()
@@ -106,13 +111,19 @@ class SelfPlay:
 
     def play(self, learner_step: int) -> list[Segment]:
         """Plays one move in every game and returns the completed segments."""
+        if self.copy_guard.failure:
+            return []
         turn = self._next_turn(learner_step)
 
         # Search, except where an opening or a plan makes that unnecessary.
         for explorer in self.explorers:
             explorer.before_search(turn, self._rng)
         self._checks.check_observations(turn)
-        self._search(turn)
+        with self.copy_guard.catching():
+            self._search(turn)
+        if self.copy_guard.failure:
+            self._searcher.forget()
+            return []
 
         # Choose the search's actions, or random ones.
         for explorer in self.explorers:
@@ -121,7 +132,8 @@ class SelfPlay:
         # Step. The position is stored first, because an environment may reuse its arrays.
         self._record_position(turn)
         if self._model_check is not None:
-            self._model_check.before_step(turn)
+            with self.copy_guard.catching():
+                self._model_check.before_step(turn)
         after = self.env.step(turn.action)
         self._observe(turn, after)
 
@@ -350,4 +362,10 @@ class SelfPlay:
         self._checks.restore(arrays)
         self.moves[:] = arrays["moves"]
         self._scores[:] = arrays["scores"]
-        self._searcher.restore(arrays, meta.get("trees"), self._stack.observation, self._states)
+        with self.copy_guard.catching():
+            self._searcher.restore(arrays, meta.get("trees"), self._stack.observation, self._states)
+
+
+def copy_failure_of(games: object) -> str | None:
+    """Returns why the self-play of any algorithm has paused until it is rebuilt, if it has."""
+    return games.copy_guard.failure if isinstance(games, SelfPlay) else None

@@ -18,6 +18,7 @@ from torch import Tensor
 from muzero.config.runtime import RuntimeConfig
 from muzero.config.schema import Config, LoggerConfig
 from muzero.config.store import CONFIG_FILE, history, save_config
+from muzero.envs.copy_failures import CopyGuard
 from muzero.envs.interface import RACE, TASK, saved_interface, saved_layout, with_interface
 from muzero.envs.registry import make_game, make_spec, why_no_matches
 from muzero.evaluation.arena import GameRecord, MatchResult, draw_setups, play_games
@@ -113,13 +114,17 @@ def race(resolver: Resolver, config: Config) -> Config:
         logger.info("There is no race, because the command's settings rule out %s", other)
         return config
 
-    with _stoppable(), showing_progress("race"):
+    guard = CopyGuard(tolerates=config.search.switches_dynamics)
+    with _stoppable(), showing_progress("race"), guard.catching():
         contenders = {name: _train(name, each) for name, each in short.items()}
         first, second = contenders[hypothesis.layout], contenders[hypothesis.rival]
         needed = POINTS_TO_ADOPT
         if hypothesis.layout == default:
             needed = POINTS_WITH_SYMMETRIES if first.builder.spec.symmetries else POINTS_TO_KEEP
         points, num_games = _match(first, second, needed)
+    if guard.failure:
+        logger.warning("The run uses %s without a race, because %s", default, guard.failure)
+        return config
     winner = hypothesis.layout if points >= needed else hypothesis.rival
     outcome = f"and needed {needed:.0%}"
     if min(first.num_steps, second.num_steps) < LEAST_STEPS:

@@ -41,6 +41,7 @@ from muzero.evaluation.progress import note_stage, print_progress, showing_progr
 from muzero.host.engine_command import PREFIXES, engine_label
 from muzero.host.extras import install_extra
 from muzero.metrics.progress import shared_console
+from muzero.report.dynamics import NAMES
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.assembly.seeds import Role, role_number
@@ -77,6 +78,9 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
     if arguments.simulations is not None:
         config.evaluation.num_simulations = arguments.simulations
     check_for_playing(config)
+    print(
+        f"{config.env.name}: all checkpoints search {NAMES[config.search.dynamics]}; run {run_dir}"
+    )
     console, folder = shared_console(), results_folder(arguments.run) / "evaluation"
     bar = Progress(
         BarColumn(),
@@ -122,6 +126,7 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
     final = {
         "run": str(run_dir),
         "anchor": arguments.anchor,
+        "dynamics": config.search.dynamics,
         "players": [standing.to_json() for standing in standings],
         "csv": str(table) if written else None,
         "png": str(picture) if drawn else None,

@@ -25,6 +25,7 @@ from muzero.envs.adapter_checks import (
     steps_at_start,
 )
 from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, TimeStep, check_size
+from muzero.envs.copy_failures import CopyGuard
 from muzero.envs.gym.adapter import Row, make_row, not_deterministic
 from muzero.envs.gym.compare_copies import spot_checked_step
 from muzero.envs.gym.pettingzoo import AECAdapter
@@ -227,10 +228,11 @@ class GymEnv:
         """Returns the live states of the environments `rows`; None if they run in subprocesses."""
         return self._rows.states(rows) if isinstance(self._rows, LoopRows) else None
 
-    def spot_check(self, rules: GameRules) -> None:
+    def spot_check(self, rules: GameRules, guard: CopyGuard | None = None) -> None:
         """From now on, compares some steps with those of `rules`; see `spot_checked_step`."""
         if isinstance(self._rows, LoopRows) and isinstance(rules, GymRules):
-            self._rows.step_row = partial(spot_checked_step, rules)
+            guard = guard or CopyGuard(tolerates=False)
+            self._rows.step_row = partial(spot_checked_step, rules, guard)
 
     def state(self) -> dict[str, Any]:
         """Returns the seed, and each environment's episode number, actions and frame digest."""

@@ -4,10 +4,11 @@ from typing import Any
 
 import numpy as np
 
+from muzero.envs.copy_failures import CopyGuard, copy_error
 from muzero.envs.global_generators import global_generators_restored
 from muzero.envs.gym.adapter import Row
 from muzero.envs.gym.copies import derived_key
-from muzero.envs.gym.rules import COPY_ADVICE, GymRules, Outcome, StepResult
+from muzero.envs.gym.rules import GymRules, Outcome, StepResult
 
 SPOT_CHECK_INTERVAL = 16
 """Mean number of real steps between two spot checks."""
@@ -15,28 +16,32 @@ SPOT_CHECK_TOLERANCE = 1e-3
 """Wider than at startup, so that a rare rounding error in a physics engine does not end a run."""
 
 
-def spot_checked_step(rules: GymRules, real: Row, action: Any) -> StepResult:
+def spot_checked_step(rules: GymRules, guard: CopyGuard, real: Row, action: Any) -> StepResult:
     """Steps `real`, and now and then compares the result with that of a copy.
 
     This covers the states that only a trained agent reaches. It changes no generator and keeps no
     state, so a run with correct copies is the same with and without it.
 
     Raises:
-        ValueError: The copy behaves differently.
+        ValueError: The copy fails or behaves differently, and `guard` does not tolerate that.
     """
     running = real.running()
     if derived_key(*running.position) % SPOT_CHECK_INTERVAL:
         return real.step(action)
-    state = rules.copy(running)
-    num_generators = len(rules.copier.generators(real.env))
-    with global_generators_restored():
+    with guard.catching(), global_generators_restored():
+        state = rules.copy(running)
+        num_generators = rules.num_generators(real.env)
         copied = rules.step(state, action, state.key, like=real.env)
     result = real.step(action)
+    if guard.failure:
+        return result
+
     found = difference(rules.outcome(state, result), copied, SPOT_CHECK_TOLERANCE)
-    # A generator that is created on its first use, like a space's, has no counterpart in the copy.
-    if found and len(rules.copier.generators(real.env)) == num_generators:
-        seed, step = running.position
-        raise unlike_original(rules, f"{found} at step {step} of the episode with seed {seed}")
+    with guard.catching():
+        # A generator that is created on its first use, like a space's, is missing in the copy.
+        if found and rules.num_generators(real.env) == num_generators:
+            seed, step = running.position
+            raise unlike_original(rules, f"{found} at step {step} of the episode with seed {seed}")
     return result
 
 
@@ -62,7 +67,7 @@ def difference(original: Outcome, copy: Outcome, tolerance: float = 1e-6) -> str
 
 def unlike_original(rules: GymRules, found: str) -> ValueError:
     """Returns the error for a `difference`."""
-    return ValueError(
-        f"search.dynamics=rules: a copy of {rules.spec.name} made with {rules.copier.method} does "
-        f"not behave like the original: the same action gave {found}; {COPY_ADVICE}"
+    return copy_error(
+        f"a copy of {rules.spec.name} made with {rules.copier.method} does not behave like the "
+        f"original: the same action gave {found}"
     )

@@ -16,6 +16,7 @@ import numpy.typing as npt
 
 from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray
+from muzero.envs.copy_failures import CopyGuard, copy_error
 from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.copies import (
     derived_key,
@@ -157,11 +158,16 @@ class GymRules:
         try:
             result = self._row.step(action)
         except ValueError as error:
-            raise ValueError(
-                f"search.dynamics=rules: a step failed in a copy of {self.spec.name} made with "
-                f"{self.copier.method} ({error.__cause__ or error!r}); {COPY_ADVICE}"
+            raise copy_error(
+                f"a step failed in a copy of {self.spec.name} made with {self.copier.method} "
+                f"({error.__cause__ or error!r})"
             ) from error
-        snapshot = None if result[2] or is_last else self.copier.capture_step(env, state.snapshot)
+        snapshot = None
+        if not (result[2] or is_last):
+            try:
+                snapshot = self.copier.capture_step(env, state.snapshot)
+            except Exception as error:
+                raise self._cannot_copy(error) from error
         return self.outcome(state, result, snapshot, key + stratum.number)
 
     def outcome(
@@ -237,10 +243,17 @@ class GymRules:
         """Returns the `[n, *F]` frames of states that are not roots."""
         return np.array([state.frame for state in states], self.spec.frame_dtype)
 
+    def num_generators(self, env: AnyEnv) -> int:
+        """Returns the number of random generators that a copy of `env` would have."""
+        try:
+            return len(self.copier.generators(env))
+        except Exception as error:
+            raise self._cannot_copy(error) from error
+
     def _cannot_copy(self, error: Exception) -> ValueError:
-        return ValueError(
-            f"search.dynamics=rules cannot copy {self.spec.name} with {self.copier.method} "
-            f"({type(error).__name__}: {error}); {COPY_ADVICE}"
+        return copy_error(
+            f"the search cannot copy {self.spec.name} with {self.copier.method} "
+            f"({type(error).__name__}: {error})"
         )
 
     def _sample(self, state: GymState, action: int, draws: Draws, is_last: bool = False) -> Samples:
@@ -285,12 +298,6 @@ class GymRules:
         return [each for each in find_generators(self._spare) if id(each) not in own]
 
 
-COPY_ADVICE = (
-    "give the environment methods get_state() and set_state(state) that cover all of its state, "
-    "including that of its wrappers, or set search.dynamics=learned"
-)
-
-
 def _moves(outcomes: Sequence[Outcome]) -> Moves:
     return Moves(
         [outcome.state for outcome in outcomes],
@@ -301,10 +308,15 @@ def _moves(outcomes: Sequence[Outcome]) -> Moves:
 
 
 class StateInInfo(gymnasium.Wrapper[Any, Any, Any, Any]):
-    """Adds a snapshot to every `info`, from which `Agent.choose` searches with the rules."""
+    """Adds a snapshot to every `info`, from which `Agent.choose` searches with the rules.
 
-    def __init__(self, env: AnyEnv, rules: GymRules) -> None:
+    Args:
+        guard: Once it has caught a failure, there are no more snapshots.
+    """
+
+    def __init__(self, env: AnyEnv, rules: GymRules, guard: CopyGuard | None = None) -> None:
         super().__init__(env)
+        self._guard = guard or CopyGuard(tolerates=False)
         self._rules, self._position = rules, (0, 0)
 
     def reset(
@@ -324,4 +336,7 @@ class StateInInfo(gymnasium.Wrapper[Any, Any, Any, Any]):
 
     def _with_state(self, info: Info) -> Info:
         running = RunningEnv(self.env, self._position, int(info.get("to_play", 0)))
-        return {**info, STATE: self._rules.copy(running)}
+        if self._guard.failure is None:
+            with self._guard.catching():
+                return {**info, STATE: self._rules.copy(running)}
+        return info

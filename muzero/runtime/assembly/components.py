@@ -15,6 +15,7 @@ from muzero.config.discount import fit_discount
 from muzero.config.dynamics import use_dynamics
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
+from muzero.envs.copy_failures import CopyGuard
 from muzero.envs.interface import training_minutes
 from muzero.envs.registry import make_env, make_spec
 from muzero.envs.states import SpotCheckedEnv
@@ -226,8 +227,9 @@ class Builder:
         )
 
         env = make_env(config.env, num_games)
+        copy_guard = CopyGuard(tolerates=config.search.switches_dynamics)
         if isinstance(searcher.model, RulesModel) and isinstance(env, SpotCheckedEnv):
-            env.spot_check(searcher.model.rules)
+            env.spot_check(searcher.model.rules, copy_guard)
         actions = env.spec.actions
         if actions.is_row:
             actions = actions.sampled(num_samples(self.spec, trains=True))
@@ -242,6 +244,7 @@ class Builder:
             make_recorder=partial(make_recorder, config, env, actions),
             checks=make_checks(config, num_games, conversion),
             model_check=make_model_check(config, env, searcher.model),
+            copy_guard=copy_guard,
             keeps_best_episode=config.network.is_scalar,
             seed=seed,
         )
@@ -416,6 +419,8 @@ class Builder:
             network = model.network.with_trees(rows, model.num_nodes)
             settings = learned._search_settings(model.num_nodes - 1)
             agent.stateless_actor = learned._agent(network, settings, batch_size, noise).actor
+            agent.stateless_actor.effort = agent.effort
+            agent.copy_guard.tolerates = True
         if plans and settings is not None:
             agent.actor.planner = agent_planner(self.config, self.spec, cast("LocalModel", model))
         return agent

@@ -5,6 +5,7 @@ from dataclasses import replace
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
+from muzero.envs.copy_failures import CopyGuard
 from muzero.envs.registry import make_rules
 from muzero.envs.states import ChanceRules
 from muzero.runtime.assembly.wins import has_chance
@@ -19,6 +20,14 @@ def rules_of(config: Config) -> ChanceRules:
     return make_rules(env, num_samples=config.search.num_chance_samples)
 
 
+def check_copies_briefly(config: Config) -> None:
+    """Raises ValueError if copies of the environment fail. A new run has had the full check."""
+    if isinstance(config.env, GymConfig):
+        from muzero.envs.gym.check_copies import check_copies  # needs gymnasium
+
+        check_copies(config.env, quick=True)
+
+
 def check_simulator(config: Config, spec: EnvSpec) -> int:
     """Returns the number of outcomes of the search's chance nodes; 0 if it needs none.
 
@@ -27,10 +36,9 @@ def check_simulator(config: Config, spec: EnvSpec) -> int:
     Raises:
         ValueError: The environment cannot be copied, or a setting does not support chance nodes.
     """
-    if isinstance(config.env, GymConfig):
-        from muzero.envs.gym.check_copies import check_copies  # needs gymnasium
-
-        check_copies(config.env, quick=True)  # a new run has had the full check
+    # A run that switches leaves failures to self-play, which reports them for all its processes.
+    with CopyGuard(tolerates=config.search.switches_dynamics).catching():
+        check_copies_briefly(config)
     num_outcomes = rules_of(config).num_outcomes
     if num_outcomes > 0 and config.selfplay.reuse_subtree:
         raise ValueError(

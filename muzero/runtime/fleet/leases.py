@@ -62,3 +62,5 @@ class LeaseReport:
     """Whether the worker ran the network itself because its inference server was lost."""
     warnings: Sequence[str] = ()
     """Those of `ConversionCheck`, for the log of the run."""
+    copy_failure: str | None = None
+    """Why a copy of the game has failed. Self-play pauses until the run gives up copies."""

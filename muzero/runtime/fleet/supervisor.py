@@ -285,6 +285,7 @@ class FleetRuntime(Runtime):
         actor.has_finished[lease.kind] = True
         self.scheduler.done(report, time.monotonic())
         self._reporter.note_lease(report)
+        self._copy_failure = self._copy_failure or report.copy_failure
 
     def _rebuild_searches(self) -> None:
         self._revision = self.gatekeeping.revision = Revision.of(self.config)

@@ -36,6 +36,7 @@ from muzero.runtime.fleet.models import OwnModels
 from muzero.runtime.revision import Revision
 from muzero.selfplay import BEGUN_ANEW, SelfPlay, Totals
 from muzero.selfplay.interface import Games
+from muzero.selfplay.selfplay import copy_failure_of
 from muzero.weights import Arrays, to_tensors
 from reanalyze import Refreshed
 from reanalyze.batch_queue import Assignment
@@ -258,6 +259,7 @@ class SearchWorker:
             else:  # while one group waits for its network, the other steps
                 segments = [s for part in self._threads.map(play, self._groups) for s in part]
         report.totals = _difference(self._groups, before)
+        report.copy_failure = next(filter(None, map(copy_failure_of, self._groups)), None)
         report.version = min(group.model.version for group in self._groups)
         report.metrics = _means([group.report() for group in self._groups])
         for chunk in _chunks(segments):
