@@ -111,7 +111,7 @@ class SelfPlay:
 
     def play(self, learner_step: int) -> list[Segment]:
         """Plays one move in every game and returns the completed segments."""
-        if self.copy_guard.failure:
+        if copy_failure_of(self):
             return []
         turn = self._next_turn(learner_step)
 
