@@ -19,6 +19,7 @@ def test_an_agent_with_stacked_frames_moves_alike_in_another_form(tmp_path, monk
     run = muzero.train(
         *("env=gym", f"env.id={DOTS}", "+env.kwargs.form=prepared", "evaluation=none"),
         *("debug=smoke", "runtime.overlap=false", f"run_dir={tmp_path / 'run'}"),
+        "search.dynamics=learned",  # the rival has no state of its own form to copy
     )
     agent = run.agent()
     rival = importlib.import_module("suite.rollouts").OtherForm(agent)
