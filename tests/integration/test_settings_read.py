@@ -78,6 +78,7 @@ ELSEWHERE = {
     "LoggerConfig.wandb_project",  # where wandb is on: test_metrics
     "SearchSettings.chance_value",  # in games with chance: test_chance_games
     "SearchConfig.num_chance_samples",  # with the rules of such a game: test_gym_simulator
+    "SearchConfig.max_learned_depth",  # when a run switches: own_games/test_switching
     "LearnerConfig.imagination_interval",  # with action values: test_action_values
     "LearnerConfig.imagination_weight",  # with action values: test_action_values
     "LearnerConfig.end_priority",  # on a grid: tests/planning

@@ -30,7 +30,15 @@ def values(command):
         (CAMERA, "network=mlp targets=td", {}),
         (CAMERA, "network.num_channels=8", {"network.num_channels": 8}),
         (BOARD, "algorithm=muzero reanalyze=off data_efficient=off", {}),
-        (BOARD, "reanalyze=on", {"reanalyze.fresh_fraction": 0.8, "reanalyze.prior_weight": 0.5}),
+        (
+            BOARD,
+            "reanalyze=on",
+            {
+                "reanalyze.fresh_fraction": 0.8,
+                "reanalyze.prior_weight": 0.5,
+                "search.switches_dynamics": False,
+            },
+        ),
         (BOARD, "learner.num_steps=20", {"learner.num_steps": 20, "learner.warmup_steps": 0}),
         (
             BOARD,
