@@ -113,7 +113,8 @@ def _describe(command: Command) -> TaskDescription:
     """Keeps the layout of the command's network or of `init_from`, if it fits."""
     task = command.describe(command.layout)
     source = command.source
-    named = network_layout(command.composed.network, GameLayout)
+    # Without `network=`, the backbone is an MLP only because none has been chosen yet.
+    named = "network" in command.given and network_layout(command.composed.network, GameLayout)
     wanted = named or (saved_layout(source.env) if source else None)
     if wanted is None or wanted.name == task.layout or not (named or task.found):
         return task
