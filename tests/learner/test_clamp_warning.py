@@ -68,9 +68,9 @@ class Jackpot(gymnasium.Env):
 
 @pytest.mark.medium
 def test_run_stops_with_a_remedy_that_works(monkeypatch, tmp_path):
-    def prepare_with_larger_rewards(config):
+    def prepare_with_larger_rewards(*arguments):
         monkeypatch.setattr(Jackpot, "reward", 100.0)
-        return prepare(config)
+        return prepare(*arguments)
 
     monkeypatch.setattr(from_python, "prepare", prepare_with_larger_rewards)
     short = ["algorithm=latent", "debug=smoke", "evaluation.games=0", "learner.num_steps=210"]

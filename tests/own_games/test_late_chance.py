@@ -61,6 +61,7 @@ RUN = (
     *("runtime.log_interval=10", "evaluation.games=2"),
     *("evaluation.opponents=[random]", "evaluation.interval=10", "evaluation.num_simulations=16"),
     "reanalyze.fresh_fraction=0.2",
+    *("network.norm=batch", "learner.learning_rate=0.015"),  # it must cross within a few steps
 )
 SAMPLED = "reanalyze.positions=sampled selfplay.weights_interval=5"
 GATEKEEPING = "gatekeeping.interval=5 gatekeeping.games=2 gatekeeping.threshold=0"

@@ -105,7 +105,7 @@ def fallbacks(task, settings=""):
     [
         (f"{LAMPS} env.kwargs.shape=[64]", "", "algorithm=muzero is not used", "reshape"),
         ("env=gym env.id=Pendulum-v1", "replay.min_size=64", "are continuous", "Discrete"),
-        (NAMED, "", "no board was found", "two axes"),
+        (NAMED, "network=mlp_wide", "network=mlp_wide", "remove that"),
         (TASK, "evaluation.num_simulations=8", "in evaluation", "graph_simulations=100000"),
         (TASK, "search.revisit_cost=0", "no graph search", "remove that setting"),
         ("env=open_spiel env.game=checkers", "", "no symmetries", "initial position"),

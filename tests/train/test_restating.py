@@ -36,6 +36,8 @@ def changes_by_restating(task, group_size, monkeypatch):
     names = [name for name in values if name not in NOT_SETTINGS]
     if values["search.revisit_cost"]:  # see `test_stated_cost_of_loops_is_unlimited`
         names.remove("search.revisit_cost")
+    if values["search.switches_dynamics"]:  # explicit dynamics hold for the whole run
+        names.remove("search.dynamics")
 
     changes = {}
     for first in range(0, len(names), group_size):
