@@ -84,7 +84,7 @@ def test_reference_omits_exactly_the_internal_settings(page: str) -> None:
 
 def test_reference_shows_the_values_of_files_and_marks_only_choices(page: str) -> None:
     cells = documented(page, compose(["env=gym", "env.id=Acrobot-v1"]))
-    assert cells["network.norm"] == "`batch`"
+    assert cells["network.norm"] == f"`batch`{AUTOMATIC}"  # counts have none
     assert cells["env.structured_observations"] == "`true`"
     assert cells["learner.cuda_graph"] == "`null`"
     assert cells["search.pb_c_init"] == "`1.25`"
