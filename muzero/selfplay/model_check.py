@@ -13,6 +13,7 @@ from mcts.base import BoolArray, FloatArray, Selection
 from muzero.envs.base import BatchedEnv, TimeStep
 from muzero.envs.states import Draws, GameRules, State, states_of
 from muzero.inference.local import LocalModel
+from muzero.inference.lookahead import softmax
 from muzero.inference.rules import model_input
 from muzero.network.transition import EXACT
 from muzero.selfplay.tally import Totals
@@ -147,7 +148,7 @@ class ModelCheck:
                     output.reward + output.discount * output.value,
                     np.abs(output.discount) / model.discount,
                     model.read_nodes(trees, root + 1),
-                    _softmax(output.prior_logits),
+                    softmax(output.prior_logits),
                 )
             )
         return Results(*map(np.concatenate, zip(*parts, strict=True)))
@@ -187,7 +188,7 @@ class ModelCheck:
         if goes_on.any():
             observation = np.concatenate([before[goes_on, frames.shape[1] :], frames], axis=1)
             latent[goes_on], logits, value[goes_on] = self._encode(observation, legal)
-            policy[goes_on] = _softmax(np.where(legal, logits, -np.inf))
+            policy[goes_on] = softmax(np.where(legal, logits, -np.inf))
         discount = sign * np.float32(model.discount)
         return Results(reward, reward + discount * value, np.abs(sign), latent, policy)
 
@@ -248,9 +249,3 @@ def _generator(totals: Totals) -> np.random.Generator:
 
 def _batches(count: int, size: int) -> Iterator[npt.NDArray[np.intp]]:
     return (np.arange(start, min(start + size, count)) for start in range(0, count, size))
-
-
-def _softmax(logits: FloatArray) -> FloatArray:
-    weights = np.exp(logits - logits.max(axis=1, keepdims=True))
-    policy: FloatArray = weights / weights.sum(axis=1, keepdims=True)
-    return policy
