@@ -1,4 +1,4 @@
-"""Tells the failures of a game's copies from those of the game, so that a search can do without."""
+"""Distinguishes failures of a game's copies from its own, so that a search can fall back."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

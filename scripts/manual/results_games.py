@@ -52,7 +52,7 @@ def games_rows(runs: list[Run]) -> list[list[str]]:
 def controlled_rows(runs: list[Run], group: str) -> list[list[str]]:
     """Returns each game's longest runs with their controls, and counts the games that are learned.
 
-    A game without a run of the default agent shows one that was told to use the learned model.
+    A game without a run of the default agent shows one with `search.dynamics=learned`.
     """
     tasks = GROUPS[group]
     runs = [run for run in runs if run["task"] in tasks]

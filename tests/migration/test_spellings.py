@@ -1,4 +1,4 @@
-"""Stored runs keep their models and conventions, and commands are told the current spelling."""
+"""Stored runs keep their models and conventions, and errors name the current spelling."""
 
 import json
 from pathlib import Path

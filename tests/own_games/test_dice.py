@@ -1,4 +1,4 @@
-"""The learned model tells apart the moves of Pig, which can have the same most likely result."""
+"""The learned model distinguishes the moves of Pig, whose most likely results can be equal."""
 
 import gymnasium
 import numpy as np
