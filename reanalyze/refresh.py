@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 import numpy as np
 
-from mcts import Model, RootOutput, Search, run
+from mcts import Model, RootOutput, Search, draw_noise, run
 from mcts.base import FloatArray
 from muzero.envs.actions import ActionSpec
 from muzero.inference import root_values
@@ -17,10 +17,10 @@ from reanalyze.leases import Refreshed, Roots
 
 
 class Refresher:
-    """Searches stored positions with the model's current weights, without exploration noise.
+    """Searches stored positions with the model's current weights.
 
-    The same weights give the same targets: bit for bit at equal batch sizes, and up to rounding
-    otherwise.
+    The same weights give the same targets: bit for bit for the same batch, and up to rounding
+    in another one if the search samples neither noise nor actions.
 
     Args:
         search: Must have room for the largest batch passed to `refresh`.
@@ -28,6 +28,7 @@ class Refresher:
         make_slots: Given the model, builds the mapping from search candidates to actions.
         with_qvalues: Also return the Q-values of all actions, for Retrace.
         prior_weight: Exponent applied to the policy prior at the root; see `temper`.
+        root_noise: Whether the search adds the root noise of its settings.
     """
 
     def __init__(
@@ -39,10 +40,12 @@ class Refresher:
         make_slots: Callable[[Model], Slots] = EveryAction,
         with_qvalues: bool = False,
         prior_weight: float = 1.0,
+        root_noise: bool = False,
     ) -> None:
         self.model, self.search, self._root_value = model, search, root_value
         self._slots, self._with_qvalues = make_slots(model), with_qvalues
         self._prior_weight = prior_weight
+        self._root_noise = root_noise
 
     def refresh(self, positions: RootPositions | Roots) -> Refreshed:
         """Returns new targets for `positions`."""
@@ -50,10 +53,11 @@ class Refresher:
         root = self.model.roots(positions.observation)
         if self._prior_weight != 1.0:
             root = RootOutput(temper(root.prior_logits, actions, self._prior_weight), root.value)
-        # Seeding by version makes sampled actions reproducible, and different for new weights.
+        # Seeding by version makes samples reproducible, and different for new weights.
         rng = np.random.default_rng(self.model.version)
         root, legal = self._slots.roots(root, positions.legal, rng)
-        output = run(self.search, self._slots.model, root, legal, None)
+        noise = draw_noise(self.search.settings, legal, rng) if self._root_noise else None
+        output = run(self.search, self._slots.model, root, legal, noise)
         value = root_values.root_value(output, self._root_value)
         qvalues = None
         if self._with_qvalues:

@@ -15,6 +15,7 @@ reanalyze:
   fresh_fraction: 0.99
   positions: sampled
   prefetch: 2
+  root_noise: true
 
 targets:
   # 0.997 per frame.

@@ -10,6 +10,8 @@ reanalyze:
   max_target_age: 0
   max_share: 0.8
   batch_size: 512
+  # Without it, repeated searches sharpen the policy until it explores nothing.
+  root_noise: true
 
 targets:
   td_steps: 5

@@ -168,6 +168,10 @@ class ReanalyzeConfig:
     """Exponent applied to the policy prior at the root of a reanalyze search. At 1, every search
     sharpens the policy further until its entropy collapses; below 1, the policy converges to a
     softmax of the Q-values. `reanalyze=on` and `reanalyze=sampled` set 0.5."""
+    root_noise: bool = False
+    """Add self-play's root noise to the searches of stored positions, as EfficientZero does. Under
+    PUCT, that is the published way to keep the policy's entropy from collapsing. It is not
+    supported with `positions=imagined`."""
     max_share: float = limited(0.8, Range(0, 1, high_open=True))
     """Maximum fraction of the search work that goes to reanalyze; self-play gets the rest."""
     prefetch: int = limited(0, AT_LEAST_0)

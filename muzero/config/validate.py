@@ -206,6 +206,12 @@ def _search(config: Config, facts: Facts) -> Iterator[Problem]:
                 "not supported: the replay buffer stores observations, not simulator states",
                 "set fresh_fraction to 0, or dynamics to learned",
             )
+    if config.reanalyze.root_noise and config.reanalyze.imagines:
+        yield Problem(
+            "reanalyze.root_noise",
+            "is true, but reanalyze.positions is 'imagined', whose episodes explore in another way",
+            "set it to false, and use reanalyze.imagined_epsilon",
+        )
     yield from switching_problems(config)
     if search.value_min >= search.value_max:
         yield Problem(

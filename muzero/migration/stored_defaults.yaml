@@ -312,6 +312,7 @@ reanalyze:
   batch_size: 256
   num_simulations: null
   prior_weight: 1.0
+  root_noise: false
   max_share: 0.8
   prefetch: 0
   max_lag: 100

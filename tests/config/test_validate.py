@@ -505,3 +505,14 @@ def test_a_problem_names_its_settings_and_its_fix() -> None:
         assert problem.allows_default(f"replay.{name}", solves)
         assert not problem.allows_default(f"replay.{name}", fails)
     assert problem.fix == "it must be at most replay.capacity, 8000"
+
+
+def test_root_noise_is_rejected_for_imagined_reanalyze() -> None:
+    def about_noise(positions):
+        reanalyze = {"fresh_fraction": 0.5, "root_noise": True, "positions": positions}
+        found = problems(make_config(reanalyze=reanalyze))
+        return [each for each in found if each.startswith("reanalyze.root_noise")]
+
+    assert about_noise("sampled") == []
+    (problem,) = about_noise("imagined")
+    assert "set it to false" in problem

@@ -70,6 +70,15 @@ def test_repeated_puct_search_keeps_visiting_other_actions():
     assert fixed_point(settings, 0.5)[1] > 0.04
 
 
+def test_root_noise_lets_puct_visit_an_action_that_the_prior_excludes():
+    settings = SearchSettings(kind="puct", num_simulations=50, max_depth=1, root_dirichlet_alpha=9)
+    policy = np.float32([1e-9, 1.0])  # only action 0 is rewarded
+    assert refresh(policy, 0.0, settings).policy[0, 0] < 0.05
+    noisy = refresh(policy, 0.0, settings, root_noise=True).policy
+    assert noisy[0, 0] > 0.5
+    assert np.array_equal(noisy, refresh(policy, 0.0, settings, root_noise=True).policy)
+
+
 def test_tempered_gaussian_is_the_normalized_power_of_its_density():
     policy = np.float32([[0.3, -1.0]])
     points = np.linspace(-6, 6, 4001)

@@ -345,6 +345,7 @@ class Builder:
             make_slots=self.slots(config.batch_size, settings, trains=True),
             with_qvalues=self.config.targets.correction == "retrace",
             prior_weight=config.prior_weight,
+            root_noise=config.root_noise,
         )
 
     def _pool_refresher(self, settings: SearchSettings, model: SearchModel | None) -> PoolRefresher:
