@@ -85,6 +85,10 @@ class OpenSpielConfig(EnvConfig):
     liberties and legal moves) or `mover_view` (backgammon: `features` with the board and the
     actions mirrored for the second player, so that both players learn the same game).
     """
+    observation_scale: float = limited(1.0, POSITIVE)
+    """The network multiplies observations by this, which helps a latent model if they hold large
+    counts. A run with `paper=` chooses it from random games.
+    """
     ownership: bool = False
     """Go and Othello: also learn to predict [who owns each point](methods.md#the-latent-model)
     at the end of the game, and the final score. Needs a residual or board network.

@@ -28,7 +28,7 @@ ENV_SETTINGS = (
     *("num_stacked_frames", "encoding", "frame_shape", "screen_size", "grayscale", "channels"),
     *("compatibility", "structured_observations", "previous_action", "normalize_observations"),
     *("action_bins", "action_repeat", "frame_skip", "full_action_space", "mask_layout"),
-    *("reward_scale", "clip_reward", "sprites"),
+    *("reward_scale", "clip_reward", "sprites", "observation_scale"),
 )
 """The settings of `env` that change what the network's inputs and outputs mean."""
 SUPPORT_SETTINGS = (

@@ -23,6 +23,7 @@ env=open_spiel:
   turn_order: auto
   frame_shape: null
   encoding: tensor
+  observation_scale: 1.0
   ownership: false
   afterstates: false
 

@@ -151,10 +151,19 @@ def test_other_tasks_get_muzero_without_a_warning(caplog, task):
     Builder.of(config).network()
 
 
+def test_large_counts_are_scaled_instead_of_warned_about(caplog):
+    config = quietly_resolved(caplog, "env=mancala", "paper=muzero")
+    assert Builder.of(config).network().spec.observation_scale == 0.125
+
+    resolved("env=mancala", "paper=muzero env.observation_scale=1")
+    assert "Set env.observation_scale=0.125" in caplog.text
+
+
 @pytest.mark.parametrize(
     ("settings", "expected"),
     [
         ("search.num_simulations=200", {"search.num_simulations": 200}),
+        ("learner.num_steps=20", {"learner.warmup_steps": 10}),
         ("targets=outcome", {"targets.td_steps": 1000}),
         ("network=mlp_wide", {"network.hidden_sizes": [256]}),
         ("network.size=large", {"network.num_channels": 64}),

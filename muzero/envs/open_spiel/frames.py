@@ -67,6 +67,7 @@ class OpenSpielFrames:
             name=config.name,
             frame_shape=(channels + self._shows_player, *board),
             frame_dtype=np.dtype(np.bool_ if self._is_binary else np.float32),
+            observation_scale=config.observation_scale,
             num_stacked_frames=config.num_stacked_frames,
             num_actions=self._num_actions,
             action_factors=ACTION_FACTORS.get(game.get_type().short_name, ()),

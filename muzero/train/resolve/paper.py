@@ -17,6 +17,7 @@ from muzero.replay.storage import bytes_per_row
 from muzero.runtime.hardware import hardware_of, num_workers
 from muzero.train.resolve.budget import schedule
 from muzero.train.resolve.command import Command, Settings, unset
+from muzero.train.resolve.game_units import fit_observation_scale
 from muzero.train.resolve.games import fit_evaluation
 
 LARGE_MINUTES = 2_400
@@ -50,7 +51,7 @@ def fit(command: Command) -> Command:
     if reason := _why_unsuitable(command, spec, task):
         raise ValueError(f"paper={command.given['paper']} cannot train {spec.name}: {reason}")
 
-    command = _fit_sizes(command, spec)
+    command = fit_observation_scale(_fit_sizes(command, spec))
     if spec.num_players == 2:
         command = _fit_game(command, spec, task)
     else:
@@ -155,12 +156,13 @@ def _fit_schedule(command: Command) -> Command:
 
 
 def _milestones(config: Config) -> Settings:
-    """Returns the learner steps at which the temperature and a stepped learning rate fall."""
+    """Returns the learner steps at which the temperature and the learning rate change."""
     steps = config.learner.num_steps
     # Each temperature lasts for half of the steps that remain.
     stages = range(1, len(config.selfplay.temperatures))
     settings: Settings = {
-        "selfplay.temperature_steps": [max(steps - (steps >> n), n) for n in stages]
+        "selfplay.temperature_steps": [max(steps - (steps >> n), n) for n in stages],
+        "learner.warmup_steps": min(config.learner.warmup_steps, steps // 2),
     }
     if config.learner.schedule == "step":
         settings["learner.decay_steps"] = max(round(steps / (1 + FINAL_PHASE)), 1)
