@@ -211,6 +211,11 @@ class LearnedExpander:
         masks = []
         for first in range(0, len(edges), self._model.batch_size):
             chunk = edges[first : first + self._model.batch_size].T.copy()
-            logits = self._model.recurrent(Selection(*chunk)).prior_logits
-            masks.append(logits > logits.max(axis=1, keepdims=True) - ILLEGAL_PENALTY / 2)
+            masks.append(predicted_legal(self._model.recurrent(Selection(*chunk)).prior_logits))
         return positions, np.concatenate(masks)
+
+
+def predicted_legal(logits: FloatArray) -> BoolArray:
+    """Returns `[n, A]` the moves that a model takes for legal, given the logits of its step."""
+    legal: BoolArray = logits > logits.max(axis=1, keepdims=True) - ILLEGAL_PENALTY / 2
+    return legal

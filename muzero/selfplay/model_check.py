@@ -12,6 +12,7 @@ import numpy.typing as npt
 from mcts.base import BoolArray, FloatArray, Selection
 from muzero.envs.base import BatchedEnv, TimeStep
 from muzero.envs.states import Draws, GameRules, State, states_of
+from muzero.inference.expanders import predicted_legal
 from muzero.inference.local import LocalModel
 from muzero.inference.lookahead import softmax
 from muzero.inference.rules import model_input
@@ -37,8 +38,10 @@ class Results(NamedTuple):
     continues: FloatArray
     """`[e]` the probability that the game does."""
     latent: Array | None = None
-    """`[e, L]`. This and the policy have no meaning where the game has really ended."""
+    """`[e, L]`. This and the following have no meaning where the game has really ended."""
     policy: FloatArray | None = None
+    """`[e, A]`."""
+    legal: BoolArray | None = None
     """`[e, A]`."""
 
 
@@ -52,6 +55,8 @@ class ModelCheck:
         model: Shares the weights of self-play, and has two nodes in each tree.
         rules: None if the game must not be copied.
         fraction: Its network evaluations for each simulation of the search.
+        needs_legal: Whether the agent's search takes the best of all moves that seem legal. No
+            prior then protects it from an illegal move, and those often look best.
     """
 
     def __init__(
@@ -62,12 +67,14 @@ class ModelCheck:
         *,
         has_chance: bool,
         fraction: float,
+        needs_legal: bool = False,
     ) -> None:
         self._env = env
         self._model = model
         self._rules = rules
         self._has_chance = has_chance
         self._fraction = fraction
+        self._needs_legal = needs_legal
 
     def before_step(self, turn: Turn) -> None:
         """Tries all legal moves of some of the positions, if a check is due."""
@@ -149,6 +156,7 @@ class ModelCheck:
                     np.abs(output.discount) / model.discount,
                     model.read_nodes(trees, root + 1),
                     softmax(output.prior_logits),
+                    predicted_legal(output.prior_logits),
                 )
             )
         return Results(*map(np.concatenate, zip(*parts, strict=True)))
@@ -185,12 +193,14 @@ class ModelCheck:
         latent = np.zeros((len(sign), model.slab[0].numel()), np.float32)
         policy = np.zeros((len(sign), model.spec.num_actions), np.float32)
         value = np.zeros(len(sign), np.float32)
+        masks = np.zeros(policy.shape, np.bool_)
+        masks[goes_on] = legal
         if goes_on.any():
             observation = np.concatenate([before[goes_on, frames.shape[1] :], frames], axis=1)
             latent[goes_on], logits, value[goes_on] = self._encode(observation, legal)
             policy[goes_on] = softmax(np.where(legal, logits, -np.inf))
         discount = sign * np.float32(model.discount)
-        return Results(reward, reward + discount * value, np.abs(sign), latent, policy)
+        return Results(reward, reward + discount * value, np.abs(sign), latent, policy, masks)
 
     def _encode(self, observation: Array, legal: BoolArray) -> tuple[Array, ...]:
         """Returns the latents, policy logits and values of real positions."""
@@ -227,6 +237,9 @@ class ModelCheck:
         totals.checked_states += int(goes_on.sum())
         totals.wrong_states += int(is_wrong[goes_on].sum())
         totals.misplaced_policy += float(distance[goes_on].sum())
+        if self._needs_legal:
+            totals.checked_masks += int(goes_on.sum())
+            totals.wrong_masks += int(np.any(predicted.legal != real.legal, axis=1)[goes_on].sum())
 
 
 def _compare_choices(

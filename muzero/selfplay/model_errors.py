@@ -11,6 +11,7 @@ LIMITS = {
     "missed_wins": 0.35,
     "regret": 0.25,
     "value_error": 1.2,
+    "wrong_legal": 0.05,
 }
 """The rates of an accurate model. Wrong states count only through their effects on the search: a
 model may safely ignore a move counter, for example.
@@ -22,6 +23,7 @@ _CLAUSES = {
     "missed_wins": "misses {:.0%} of the winning moves",
     "regret": "loses {:.0%} of the best move's advantage",
     "value_error": "has {:.1f} times the error in a move's value that ignoring the move has",
+    "wrong_legal": "gets the legal moves wrong after {:.0%} of the moves",
 }
 
 
@@ -52,6 +54,9 @@ class ModelErrors:
     """Without copies: squared differences between a move's real result and its position's value."""
     wrong_values: float = 0.0
     """Those between that result and the predicted one."""
+    checked_masks: int = 0
+    """Next states, if the agent's search relies on their predicted legal moves."""
+    wrong_masks: int = 0
 
     def since(self, before: "ModelErrors") -> "ModelErrors":
         """Returns what has been added to `before`."""
@@ -68,6 +73,7 @@ class ErrorRates(NamedTuple):
     missed_wins: float | None = None
     regret: float | None = None
     value_error: float | None = None
+    wrong_legal: float | None = None
 
     @classmethod
     def of(cls, sums: ModelErrors) -> Self:
@@ -80,6 +86,7 @@ class ErrorRates(NamedTuple):
             missed_wins=_ratio(sums.missed_wins, num_wins),
             regret=_ratio(sums.choice_loss, sums.choice_gain),
             value_error=_ratio(sums.wrong_values, sums.value_noise),
+            wrong_legal=_ratio(sums.wrong_masks, sums.checked_masks),
         )
 
     @property

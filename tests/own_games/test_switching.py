@@ -15,6 +15,7 @@ from muzero.inference.rules import RulesModel
 from muzero.report.dynamics import Change, changes_of
 from muzero.runtime import model_judge
 from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.lookahead import deepens_in_model
 from muzero.runtime.fleet.messages import SELFPLAY
 from muzero.runtime.fleet.models import OwnModels
 from muzero.runtime.fleet.shard import ReplayShard
@@ -189,3 +190,17 @@ def test_the_model_of_a_simple_game_earns_its_place(tmp_path):
     run = muzero.train(*TICTACTOE, *command, f"run_dir={tmp_path / 'run'}")
     _, change = changes_of(run.folder, 600)
     assert change.dynamics == "learned" and change.learner_step < 300
+
+
+@pytest.mark.parametrize(
+    ("command", "needs_legal"),
+    [
+        ("env=open_spiel env.game=nim", True),
+        ("env=open_spiel env.game=nim search.max_depth=1", False),
+        ("env=open_spiel env.game=pig", False),
+        ("env=open_spiel env.game=tic_tac_toe", False),
+    ],
+)
+def test_legal_moves_are_judged_if_the_agent_deepens_in_its_model(command, needs_legal):
+    config = resolved(*command.split())
+    assert deepens_in_model(config, Builder.of(config).spec) == needs_legal

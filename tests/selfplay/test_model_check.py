@@ -73,14 +73,14 @@ class Oracle:
         return 0.0 if self.fault == "wins" else reward, 1.0, logits, later
 
 
-def measured(game, fault=None, *, copies=True, fraction=1.0):
+def measured(game, fault=None, *, copies=True, fraction=1.0, **options):
     """Returns the totals of 24 random moves in each game, as if each had 10 simulations."""
     config = OpenSpielConfig(name=game, game=game)
     env, rules = make_env(config, NUM_GAMES), make_rules(config)
     model, totals, rng = Oracle(rules, fault), Totals(), np.random.default_rng(0)
     has_chance = rules.num_outcomes > 0
     check = ModelCheck(
-        env, model, rules if copies else None, has_chance=has_chance, fraction=fraction
+        env, model, rules if copies else None, has_chance=has_chance, fraction=fraction, **options
     )
     step = env.reset(0)
     for _ in range(24):
@@ -138,3 +138,13 @@ def test_the_work_is_a_fraction_of_the_search():
     totals = measured("tic_tac_toe", fraction=0.2)
     one_check = 2 * 9 * NUM_GAMES
     assert 0.2 * totals.simulations <= totals.check_work < 0.2 * totals.simulations + one_check
+
+
+@pytest.mark.parametrize("copies", [True, False])
+def test_wrong_legal_moves_count_only_for_a_search_that_needs_them(copies):
+    def rates(fault, **options):
+        return ErrorRates.of(measured("tic_tac_toe", fault, copies=copies, **options))
+
+    assert rates("legal").wrong_legal is None
+    assert rates(None, needs_legal=True).wrong_legal == 0
+    assert rates("legal", needs_legal=True).faults().wrong_legal == 1

@@ -34,6 +34,13 @@ def deepens(config: Config, spec: EnvSpec) -> bool:
     return is_shallow or (config.search.dynamics == "rules" and has_chance(config))
 
 
+def deepens_in_model(config: Config, spec: EnvSpec) -> bool:
+    """Returns whether that search, with the learned model, plays on from predicted positions."""
+    search = config.search
+    has_one_move = has_chance(config) or 1 in (search.max_depth, search.max_learned_depth)
+    return deepens(config, spec) and not has_one_move
+
+
 def make_deepening(
     config: Config, spec: EnvSpec, model: object, settings: SearchSettings | None
 ) -> Deepening | None:

@@ -12,6 +12,7 @@ from muzero.inference.rules import NetworkRulesModel, SearchModel
 from muzero.planning.model import PackedModel
 from muzero.replay.recorder import Recorder
 from muzero.replay.segments import head_length, tail_length
+from muzero.runtime.assembly.lookahead import deepens_in_model
 from muzero.runtime.assembly.simulator import rules_of
 from muzero.runtime.assembly.wins import has_chance
 from muzero.selfplay.epsilon_ladder import EpsilonLadder
@@ -73,6 +74,7 @@ def make_model_check(
         rules_of(config) if has_copies else None,
         has_chance=has_chance(config),
         fraction=config.selfplay.model_check_fraction,
+        needs_legal=deepens_in_model(config, env.spec),
     )
 
 
