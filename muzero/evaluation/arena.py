@@ -163,6 +163,11 @@ class MatchResult:
         keys = [(x.setup.first_seat, x.fingerprint or x.actions) for x in self.records]
         return first_of_each(self.records, keys)
 
+    def points(self) -> float:
+        """Return the fraction of the points in the distinct games. Undecided games count half."""
+        points = [1.0 if x.score > 0 else 0.0 if x.score < 0 else 0.5 for x in self.distinct()]
+        return sum(points) / len(points)
+
     def summary(self) -> dict[str, Any]:
         """Return counts, rates and confidence intervals, overall and per seat, as JSON types.
 

@@ -56,7 +56,7 @@ def prepare(config: Config, resolver: "Resolver | None" = None) -> "Runtime":
     )
     from muzero.runtime.players import follow_checkpoint
     from muzero.train.race import plan_race, race
-    from muzero.train.stages import enter_stage, plan_stages
+    from muzero.train.stages import enter_stage, follow_cluster, plan_stages
     from muzero.train.summary import aligned, summary
     from muzero.train.whole_simulators import with_whole_simulators
 
@@ -64,6 +64,7 @@ def prepare(config: Config, resolver: "Resolver | None" = None) -> "Runtime":
     checkpoint = checkpoint_to_resume(run_dir) if config.resume else None
     if checkpoint is not None:
         follow_checkpoint(config, checkpoint, trains=True)
+        follow_cluster(config)
     if getattr(config.env, "normalize_observations", False) and config.env.interface is None:
         raise ValueError(
             "env.normalize_observations=true has no statistics yet; start the run with "

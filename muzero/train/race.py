@@ -239,8 +239,8 @@ def _match(first: Contender, second: Contender, needed: float) -> tuple[float, i
     for begin in range(0, count, GAMES_PER_ROUND):
         some = setups[begin : begin + GAMES_PER_ROUND]
         records += play_games(players[0], players[1], game, some, max_moves=max_moves)
-        games = MatchResult(records).distinct()
-        points = sum(0.5 + (x.score > 0) / 2 - (x.score < 0) / 2 for x in games) / len(games)
+        match = MatchResult(records)
+        games, points = match.distinct(), match.points()
         is_clear = abs(points - needed) > 1.0 / math.sqrt(len(games))  # two standard errors
         if is_clear or working_seconds() > deadline:
             break

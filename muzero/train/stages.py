@@ -11,6 +11,7 @@ from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Pa
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.single import value_of
 from muzero.config.compose import Composer, Settings
+from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.config.store import history
 from muzero.config.validate import problems
@@ -19,6 +20,7 @@ from muzero.envs.interface import TASK, saved_interface, saved_layout
 from muzero.layouts.base import GameLayout
 from muzero.migration.settings import with_version
 from muzero.network.growth import GrowthError
+from muzero.runtime import hardware
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.growth import grow_learner_state, plan_growth
 from muzero.runtime.memory import Room
@@ -92,6 +94,22 @@ class Plan(NamedTuple):
             shown = as_overrides({name: changes[name] for name in _SHOWN if name in changes})
             lines[f"stage {config.growth.stage}"] = f"from {when}: {' '.join(shown)}"
         return lines | ({"growth": self.obstacle} if self.obstacle else {})
+
+
+def follow_cluster(config: Config) -> None:
+    """Counts the cluster of a resumed run in place, since its nodes decide how fast the run grows.
+
+    Raises:
+        ValueError: The cluster cannot be joined.
+    """
+    runtime = config.runtime
+    if not isinstance(runtime, RayRuntimeConfig) or runtime.address is None:
+        return
+    names = [name for name in ("cores", "gpus") if f"runtime.{name}" not in config.explicit]
+    if names and config.growth.enabled and config.growth.stage is not None:
+        counted = hardware.count_cluster(runtime)
+        for name in names:
+            setattr(runtime, name, getattr(counted, name))
 
 
 def plan_stages(config: Config, spec: EnvSpec, checkpoint: Checkpoint | None) -> Plan:

@@ -10,6 +10,7 @@ from muzero.runtime.fleet.gpus import evaluator_gpus, plan_gpus
 from muzero.runtime.hardware import Hardware, num_workers, searching_gpus
 from muzero.runtime.memory import memory_need
 from muzero.train.resolve import roles
+from muzero.train.stages import follow_cluster
 from tests.train.layouts import LAYOUTS, in_last_stage, resolved
 from tests.typed import type_command
 
@@ -121,6 +122,16 @@ def test_cluster_decides_and_not_the_submitting_node(monkeypatch):
     uncounted = resolved("board", cluster)
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     assert resolved("board", cluster) == uncounted
+
+
+@pytest.mark.parametrize(("stated", "expected"), [("", (128, 8)), ("runtime.cores=16", (16, 8))])
+def test_resume_counts_its_cluster_again(monkeypatch, stated, expected):
+    cluster = f"runtime=ray runtime.address=auto runtime.minutes=1440 {stated}"
+    monkeypatch.setattr(hardware, "count_cluster", lambda runtime: Hardware(64, 4))
+    config = resolved("board", cluster, joins_cluster=True)
+    monkeypatch.setattr(hardware, "count_cluster", lambda runtime: Hardware(128, 8))
+    follow_cluster(config)
+    assert hardware.hardware_of(config) == expected
 
 
 def test_dry_run_plans_for_hardware_that_is_not_here(tmp_path):

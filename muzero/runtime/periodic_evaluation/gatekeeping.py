@@ -203,9 +203,8 @@ class Gatekeeper:
         Args:
             branch: Seeds the openings; None uses the candidate's version.
         """
-        games = MatchResult(self._play(match, branch)).distinct()
-        points = sum(1.0 if game.score > 0 else 0.5 if game.score == 0 else 0.0 for game in games)
-        score = points / len(games)
+        result = MatchResult(self._play(match, branch))
+        games, score = result.distinct(), result.points()
         undecided = sum(game.result is None for game in games)
         return Verdict(score, score >= self._config.threshold, len(games), undecided)
 

@@ -175,12 +175,11 @@ class StrengthTest:
 
 
 def _result(opponent: str, records: list[GameRecord]) -> Result:
-    summary = MatchResult(records).summary()
-    games, wins, losses = summary["games"], summary["wins"], summary["losses"]
-    points = (games + wins - losses) / 2
-    low, high = wilson_interval(points, games)
-    counts = {"games": games, "wins": wins, "losses": losses}
-    return Result(opponent=opponent, **counts, points=points / games, low=low, high=high)
+    match = MatchResult(records)
+    summary, points = match.summary(), match.points()
+    counts = {name: summary[name] for name in ("games", "wins", "losses")}
+    low, high = wilson_interval(points * counts["games"], counts["games"])
+    return Result(opponent=opponent, **counts, points=points, low=low, high=high)
 
 
 def measure_strength(config: Config, run_dir: Path) -> None:
