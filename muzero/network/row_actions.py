@@ -126,8 +126,8 @@ def entropy(actions: ActionSpec, policy: Tensor) -> Tensor:
     """
     if not actions.num_coordinates:
         parts = policy.split(actions.choices, -1) if actions.choices else (policy,)
-        logs = [F.log_softmax(logits, -1) for logits in parts]
-        return torch.stack([-(log.exp() * log).sum(-1) for log in logs]).sum(0)
+        # On a CPU, `exp` is 50 times slower than `softmax` where illegal actions underflow.
+        return torch.stack([-(x.softmax(-1) * x.log_softmax(-1)).sum(-1) for x in parts]).sum(0)
     mean, log_std = policy.chunk(2, -1)
     node, weight = _quadrature(policy.dtype, policy.device)
     pre_tanh = mean.unsqueeze(-1) + torch.exp(log_std).unsqueeze(-1) * node

@@ -3,6 +3,7 @@
 Shapes: `n` positions, `e` moves, `A` actions, `L` latent size, `*O` shape of an observation.
 """
 
+import math
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
@@ -26,6 +27,9 @@ NUM_DRAWS = 8
 """Outcomes of a move in a game with chance, first to choose the best move and again to value it."""
 MOST_POSITIONS, MOST_EVALUATIONS = 64, 4_096
 """Small checks spread the measurement evenly over the run."""
+EARLY_SIMULATIONS = 1_000_000
+"""About a core minute. After these, the work of the checks grows only with the square root of the
+search's, because a model changes ever more slowly."""
 ENDINGS_CHECKED = 0.25
 """The fraction of steps whose final moves are checked. Few other positions have a winning move."""
 
@@ -54,7 +58,7 @@ class ModelCheck:
     Args:
         model: Shares the weights of self-play, and has two nodes in each tree.
         rules: None if the game must not be copied.
-        fraction: Its network evaluations for each simulation of the search.
+        fraction: Its network evaluations for each of the search's early simulations.
         needs_legal: Whether the agent's search takes the best of all moves that seem legal. No
             prior then protects it from an illegal move, and those often look best.
     """
@@ -133,7 +137,8 @@ class ModelCheck:
             self._compare(totals, predicted, [real])
 
     def _is_due(self, totals: Totals) -> bool:
-        return totals.check_work < self._fraction * totals.simulations
+        paying = min(totals.simulations, math.sqrt(totals.simulations * EARLY_SIMULATIONS))
+        return totals.check_work < self._fraction * paying
 
     def _predict(
         self, observation: Array, legal: BoolArray, position: Array, action: Array

@@ -10,7 +10,7 @@ from mcts.base import ModelOutput, RootOutput
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.registry import make_env, make_rules
 from muzero.envs.states import Draws
-from muzero.selfplay import Totals
+from muzero.selfplay import Totals, model_check
 from muzero.selfplay.model_check import ModelCheck
 from muzero.selfplay.model_errors import ErrorRates
 from muzero.selfplay.turn import Turn
@@ -138,6 +138,12 @@ def test_the_work_is_a_fraction_of_the_search():
     totals = measured("tic_tac_toe", fraction=0.2)
     one_check = 2 * 9 * NUM_GAMES
     assert 0.2 * totals.simulations <= totals.check_work < 0.2 * totals.simulations + one_check
+
+
+def test_the_work_slows_down_after_the_early_simulations(monkeypatch):
+    monkeypatch.setattr(model_check, "EARLY_SIMULATIONS", 24 * 10 * NUM_GAMES // 16)
+    totals = measured("tic_tac_toe")
+    assert totals.simulations / 4 <= totals.check_work < totals.simulations / 4 + 2 * 9 * NUM_GAMES
 
 
 @pytest.mark.parametrize("copies", [True, False])
