@@ -13,7 +13,6 @@ replay:
 
 learner:
   num_unroll_steps: 5
-  value_loss_weight: 1.0
   reward_loss_weight: 1.0
   weight_decay: 1e-4
   average_decay: 0.0

@@ -60,8 +60,8 @@ ON_ATARI = MUZERO | {
     "selfplay.temperatures": [1.0, 0.5, 0.25],
 }
 GUMBEL = {"search.kind": "gumbel"}
-REANALYZE = {
-    "reanalyze.fresh_fraction": 0.8,
+ANY_REANALYZE = {"reanalyze.fresh_fraction": 0.8, "reanalyze.root_noise": True}
+REANALYZE = ANY_REANALYZE | {
     "targets.td_steps": 5,
     "targets.bootstrap": "target_network",
     "learner.value_loss_weight": 0.25,
@@ -81,11 +81,11 @@ ALPHAZERO = {"search.dynamics": "rules", "learner.num_unroll_steps": 1}
 CASES = [
     ("muzero", BOARD, ON_BOARD),
     ("gumbel_muzero", BOARD, ON_BOARD | GUMBEL),
-    ("muzero_reanalyze", BOARD, ON_BOARD | REANALYZE),
+    ("muzero_reanalyze", BOARD, ON_BOARD | ANY_REANALYZE | {"reanalyze.max_share": 0.5}),
     ("alphazero", BOARD, ON_BOARD | ALPHAZERO),
     ("muzero", ATARI, ON_ATARI),
     ("gumbel_muzero", ATARI, ON_ATARI | GUMBEL),
-    ("muzero_reanalyze", ATARI, ON_ATARI | REANALYZE),
+    ("muzero_reanalyze", ATARI, ON_ATARI | REANALYZE | {"reanalyze.max_share": 0.8}),
     ("efficientzero", ATARI, ON_ATARI | EFFICIENTZERO),
 ]
 
@@ -167,7 +167,7 @@ def test_large_counts_are_scaled_instead_of_warned_about(caplog):
         ("targets=outcome", {"targets.td_steps": 1000}),
         ("network=mlp_wide", {"network.hidden_sizes": [256]}),
         ("network.size=large", {"network.num_channels": 64}),
-        ("replay.max_env_steps=50000 learner.batch_size=100", {"learner.num_steps": 5_760}),
+        ("replay.max_env_steps=50000 learner.batch_size=100", {"learner.num_steps": 2_304}),
         ("runtime.minutes=3000", {"network.num_channels": 64, "search.num_simulations": 100}),
     ],
 )

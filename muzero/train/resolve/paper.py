@@ -56,6 +56,9 @@ def fit(command: Command) -> Command:
         command = _fit_game(command, spec, task)
     else:
         command = command.choose(block("papers/one_player"), "the papers train so on Atari")
+    if command.given["paper"] == "muzero_reanalyze":
+        name = "game" if spec.num_players == 2 else "one_player"
+        command = command.choose(block(f"papers/reanalyze_{name}"), "they suit its reanalyze")
     return _fit_schedule(_fit_memory(command, spec))
 
 

@@ -8,3 +8,6 @@ targets:
 
 replay:
   prioritized: false
+
+learner:
+  value_loss_weight: 1.0

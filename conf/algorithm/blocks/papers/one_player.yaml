@@ -15,6 +15,9 @@ targets:
 replay:
   prioritized: true
 
+learner:
+  value_loss_weight: 1.0
+
 evaluation:
   # Without noise, an agent can repeat one useless move for a whole game.
   noise: null
