@@ -12,25 +12,21 @@ class ImportanceSchedule:
     Batches arrive with weights for the exponent `start`, divided by their maximum. Raising these to
     a power gives the weights for any other exponent.
 
-    Args:
-        fraction: The part of the run after which it reaches `final`.
-
     Raises:
         ValueError: If `start` is 0, since all weights are then 1 whatever the probabilities were.
     """
 
-    def __init__(self, start: float, final: float, fraction: float = 1.0) -> None:
+    def __init__(self, start: float, final: float) -> None:
         if start <= 0.0:
             raise ValueError(
                 f"replay.importance_exponent is {start:g}, which cannot be annealed; "
                 "raise it above 0, or set replay.final_importance_exponent to null"
             )
         self._start, self._final = start, final
-        self._fraction = fraction
 
     def exponent(self, step: int, last_step: int) -> float:
         """Returns beta after `step` of `last_step` updates."""
-        progress = min(step / max(1, self._fraction * last_step), 1.0)
+        progress = min(step / max(1, last_step), 1.0)
         return self._start + (self._final - self._start) * progress
 
     def reweigh(self, weight: Tensor, exponent: float) -> Tensor:

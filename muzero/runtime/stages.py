@@ -15,7 +15,9 @@ from muzero.config.store import is_fixed
 from muzero.runtime.hardware import effective_cores, hardware_of
 
 BASE_STAGE = 2
-"""It has the settings of a layout's blocks. The stages before it only save the first minutes."""
+"""It has the settings of a layout's blocks. The stages before it are only for smaller budgets,
+because blocks that are added after a minute stay far weaker than those that train from the start.
+"""
 LAST_STAGE = 10
 EARLY_BUDGETS = (0.0, 3.0, 8.0)
 """The least budgets that reach the stages up to `BASE_STAGE`."""
@@ -107,17 +109,6 @@ def stages_ahead(config: Config, stage: int, done: float) -> dict[float, int]:
         if total - start > LEAST_REST * least:
             ahead[start] = later
     return ahead
-
-
-def early_fraction(config: Config) -> float:
-    """Returns the fraction of the run after which the priorities of its early stages end."""
-    growth = config.growth
-    is_early = growth.stage is not None and growth.stage < BASE_STAGE and is_timed(config)
-    will_end = "replay.prioritized" in free_settings(config) and growth.enabled
-    if not (is_early and will_end) or last_stage(config) < BASE_STAGE:
-        return 1.0
-    end = START_FRACTION * EARLY_BUDGETS[BASE_STAGE]
-    return (end - growth.head_start) / (budget(config) - growth.head_start)
 
 
 def free_settings(config: Config) -> set[str]:

@@ -56,32 +56,36 @@ def test_work_on_earlier_hardware_counts(monkeypatch):
     assert stages.budget(config) == 90.0
 
 
-@pytest.mark.parametrize(("minutes", "fraction"), [(1, 1.0), (7, 1.0), (8, 0.25), (200, 0.01)])
-def test_importance_weights_are_complete_when_the_priorities_end(minutes, fraction):
-    assert stages.early_fraction(timed(minutes)) == fraction
-
-
 def course(config):
     plan = plan_stages(config, make_spec(config.env), None)
     return [config, *(stage.config for stage in plan.stages)]
 
 
+def sizes(config):
+    network, replay = config.network, config.replay
+    return network.num_channels, network.num_blocks, replay.prioritized, replay.capacity
+
+
 @pytest.mark.medium
-def test_a_short_run_is_the_beginning_of_a_long_one():
+@pytest.mark.parametrize(
+    ("minutes", "expected"),
+    [
+        (1, [(32, 2, True, 15_000)]),
+        (4, [(32, 4, True, 15_000)]),
+        (10, [(32, 4, False, 15_000)]),
+        (256, [(32, 4, False, 15_000), (40, 5, False, 30_000), (48, 6, False, 60_000)]),
+    ],
+)
+def test_only_small_budgets_get_the_early_stages(minutes, expected):
+    config = resolved(OTHELLO, f"{ONE_CORE} runtime.minutes={minutes}")
+    assert [sizes(each) for each in course(config)] == expected
+
+
+@pytest.mark.medium
+def test_a_short_run_joins_the_course_of_a_long_one():
     short, long = (resolved(OTHELLO, f"{ONE_CORE} runtime.minutes={x}") for x in (1, 256))
-    assert with_values(short, {"runtime.minutes": 256.0}) == long
-    assert short.growth.base == long.growth.base
-    sizes = [
-        (x.network.num_channels, x.network.num_blocks, x.replay.prioritized, x.replay.capacity)
-        for x in course(long)
-    ]
-    assert sizes == [
-        (32, 2, True, 15_000),
-        (32, 4, True, 15_000),
-        (32, 4, False, 15_000),
-        (40, 5, False, 30_000),
-        (48, 6, False, 60_000),
-    ]
+    _, _, *resumed = course(with_values(short, {"runtime.minutes": 256.0}))
+    assert resumed == course(long)
 
 
 @pytest.mark.medium

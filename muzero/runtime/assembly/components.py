@@ -65,7 +65,6 @@ from muzero.runtime.assembly.selfplay import (
 )
 from muzero.runtime.assembly.simulator import check_simulator, rules_of
 from muzero.runtime.assembly.wins import with_wins
-from muzero.runtime.stages import early_fraction
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.interface import Games
 from muzero.selfplay.league_play import LeaguePlay
@@ -153,7 +152,7 @@ class Builder:
         replay, importance = self.config.replay, None
         if replay.prioritized and replay.final_importance_exponent is not None:
             start, final = replay.importance_exponent, replay.final_importance_exponent
-            importance = ImportanceSchedule(start, final, early_fraction(self.config))
+            importance = ImportanceSchedule(start, final)
         return Learner(
             self.network(),
             replace(config, bfloat16=bfloat16),

@@ -93,7 +93,7 @@ def _first_stage(command: Command, config: Config, *, has_early: bool) -> int:
         stage = last_stage(config)
         return stage if has_early else max(stage, BASE_STAGE)
 
-    stage = 0 if has_early and is_timed(config) else BASE_STAGE
+    stage = min(last_stage(config), BASE_STAGE) if has_early and is_timed(config) else BASE_STAGE
     if (source := command.source) is not None and source.growth.stage is not None:
         stage = source.growth.stage
     return stages_ahead(config, stage, 0.0).get(0.0, stage)
