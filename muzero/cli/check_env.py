@@ -35,11 +35,17 @@ def _check(settings: Sequence[str]) -> None:
     from muzero.envs.interface import DERIVED, with_interface
     from muzero.envs.registry import describe_env, make_env, make_spec, why_no_matches
     from muzero.envs.task.probe import Probe
+    from muzero.layouts.registry import game_channels
 
     config, reason = compose_env(settings)
     if reason and config.env.seats:
         print(f"{config.env.name}: {reason}, so it is checked with env.seats=true")
     env = describe_env(config.env)
+    is_game = not env.seats and make_spec(env).num_players == 2
+    if is_game and (channels := game_channels(env)):
+        print(f"{env.name}: its random moves fit env.channels={channels}, which a run will use")
+        config, _ = compose_env([*settings, f"env.channels={channels}"])
+        env = describe_env(config.env)
     spec = make_spec(env)
     for note in spec.notes:
         print(f"{spec.name}: {note}")

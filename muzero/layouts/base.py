@@ -295,9 +295,9 @@ class GameLayout(BaseLayout):
     """Whether a second frame costs little, because the network reads it as the last move."""
 
     @classmethod
-    def fit_env(cls, command: Command) -> Command:
-        """Adds settings that have to precede the detection."""
-        return command
+    def find_channels(cls, env: EnvConfig) -> str | None:
+        """Returns the `env.channels` that its detection needs, if that is not the usual one."""
+        return None
 
     @classmethod
     def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:

@@ -7,7 +7,7 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from muzero.layouts.base import BaseLayout, Layout, TrackedLayout
+from muzero.layouts.base import BaseLayout, GameLayout, Layout, TrackedLayout
 from muzero.layouts.custom import CustomLayout
 
 if TYPE_CHECKING:
@@ -57,6 +57,12 @@ def network_layout(network: NetworkConfig, kind: type[Kind]) -> type[Kind] | Non
     """Returns the layout of a kind whose network is selected; `CustomLayout` for any user's."""
     layouts = [each for each in (*built_in_layouts(), CustomLayout) if issubclass(each, kind)]
     return next((each for each in layouts if each.has_network(network)), None)
+
+
+def game_channels(env: EnvConfig) -> str | None:
+    """Returns the `env.channels` of a two-player game, if its moves fit another than the usual."""
+    found = (each.find_channels(env) for each in all_layouts(GameLayout).values())
+    return next(filter(None, found), None)
 
 
 def tracked_layout(env: EnvConfig) -> type[TrackedLayout] | None:

@@ -1,10 +1,12 @@
 """How a board is read whose pieces belong to neither player, or have several traits."""
 
+import re
 from pathlib import Path
 
 import numpy as np
 import pytest
 
+from muzero.cli.check_env import main as check_env
 from muzero.config.compose import compose
 from muzero.envs.registry import describe_env
 from muzero.envs.task.games import Games
@@ -54,3 +56,13 @@ def test_cube_in_a_dict_gets_the_axis_of_its_traits_and_one_view(monkeypatch):
     assert board.squares[0, :16, 0].tolist() == list(range(16))
     assert np.array_equal(*board.entries)
     assert np.array_equal(*board.levels, equal_nan=True)
+
+
+@pytest.mark.medium
+def test_check_shows_the_cube_as_a_run_reads_it(monkeypatch, capsys):
+    monkeypatch.syspath_prepend(Path(__file__).parents[2] / "scripts")
+    check_env(["env=gym", "env.id=suite.hard_games.quarto:SuiteQuarto-v0"])
+    printed = capsys.readouterr().out
+    assert "fit env.channels=last" in printed and "8 symmetries" in printed
+    # The traits of the piece in hand are -1 or 1.
+    assert re.search(r"hand: (-?1 ){3}-?1;", printed)

@@ -120,7 +120,8 @@ class BoardDiagram:
         numbers: dict[str, list[str]] = {}
         for planes in self._numbers:
             name = self._names[planes[0]] or "numbers"
-            numbers.setdefault(name, []).append(f"{amounts[planes].sum():.3g}")
+            number = self._lowest(planes) + amounts[planes].sum()
+            numbers.setdefault(name, []).append(f"{number:.3g}")
         parts = [f"{name}: {' '.join(values)}" for name, values in numbers.items()]
         parts += [
             f"{self._letter(index) or 'digits'} = {self._names[planes[0]]}"
@@ -128,6 +129,15 @@ class BoardDiagram:
             if self._names[planes[0]]
         ]
         return "; ".join(parts)
+
+    def _lowest(self, planes: IndexArray) -> int:
+        """Returns the number from which the planes of its steps count, such as 1 for a die."""
+        levels = self._board.levels[0, planes]
+        are_steps = self._board.is_binary[planes].all() and not np.isnan(levels[:, 1:]).all()
+        if not are_steps:
+            return 0
+        first, second = np.sort(levels[:, 0])[:2]
+        return round(first / (second - first)) - 1
 
     def _find_choices(self, games: Games, is_number: BoolArray) -> BoolArray:
         """Returns `[P]` the one-hot pairs, such as a phase, which flip but belong to no player."""

@@ -8,9 +8,7 @@ import numpy as np
 
 from muzero.config.presets import block
 from muzero.envs.base import EnvSpec
-from muzero.envs.registry import describe_env
 from muzero.envs.task.description import TaskDescription
-from muzero.layouts.board.detection import find_channels
 from muzero.layouts.two_players import fit_legal_weight, fit_optimizer, fit_returns
 
 if TYPE_CHECKING:
@@ -25,17 +23,6 @@ MANY_PLANES = 12
 UNROLLED_WITH_RULES = 0.125
 """Above 0, since such an agent can still be exported, or loaded with `search.dynamics=learned`."""
 _POOLING = ("global_pooling", "pooled_legality", "plane_sums")
-
-
-def fit_channels(command: Command) -> Command:
-    """Chooses `env.channels`, if the moves fit another axis of planes than the usual one."""
-    is_free = not command.changes("env.channels") and command.composed.init_from is None
-    if not is_free or command.custom_file:
-        return command
-    if channels := find_channels(describe_env(command.before_presets.env)):
-        reason = "the moves of random games fit that reading of the board"
-        return command.choose({"env.channels": channels}, reason)
-    return command
 
 
 def fit_network(command: Command) -> Command:

@@ -22,6 +22,7 @@ from muzero.layouts.base import GameLayout, Match, Model
 from muzero.layouts.registry import register_layout
 
 if TYPE_CHECKING:
+    from muzero.config.environments import EnvConfig
     from muzero.config.networks import NetworkConfig
     from muzero.config.schema import Config
     from muzero.envs.task.description import TaskDescription
@@ -135,11 +136,11 @@ class Board(GameLayout):
         return detect(sample, cls)
 
     @classmethod
-    def fit_env(cls, command: Command) -> Command:
-        """Chooses the axis of the planes."""
-        from muzero.layouts.board.fit import fit_channels
+    def find_channels(cls, env: EnvConfig) -> str | None:
+        """Returns the axis of the planes, if the moves fit another one than the usual."""
+        from muzero.layouts.board.detection import find_channels
 
-        return fit_channels(command)
+        return find_channels(env)
 
     @classmethod
     def fit(cls, command: Command, task: TaskDescription) -> Command:

@@ -9,7 +9,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env, why_no_matches
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.base import GameLayout
-from muzero.layouts.registry import network_layout
+from muzero.layouts.registry import game_channels, network_layout
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import Command, Settings
 from muzero.train.resolve.data_flow import Games
@@ -40,6 +40,17 @@ MATCHES: Settings = {
     "evaluation.games": 40,
     "evaluation.max_opening_moves": 4,
 }
+
+
+def fit_channels(command: Command) -> Command:
+    """Chooses `env.channels`, if the moves fit another axis of planes than the usual one."""
+    is_free = not command.changes("env.channels") and command.composed.init_from is None
+    if not is_free or command.custom_file:
+        return command
+    if channels := game_channels(describe_env(command.before_presets.env)):
+        reason = "the moves of random games fit that reading of the board"
+        return command.choose({"env.channels": channels}, reason)
+    return command
 
 
 def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:

@@ -10,15 +10,14 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env, has_two_players, make_spec
 from muzero.envs.task.description import TaskDescription
-from muzero.layouts.base import Effort, GameLayout
-from muzero.layouts.registry import all_layouts
+from muzero.layouts.base import Effort
 from muzero.network.encoders.choice import suited_encoder
 from muzero.replay.storage import bytes_per_row
 from muzero.runtime.hardware import hardware_of, num_workers
 from muzero.train.resolve.budget import schedule
 from muzero.train.resolve.command import Command, Settings, unset
 from muzero.train.resolve.game_units import fit_observation_scale
-from muzero.train.resolve.games import fit_evaluation
+from muzero.train.resolve.games import fit_channels, fit_evaluation
 
 LARGE_MINUTES = 2_400
 """From this many minutes of its learner and workers together, a run gets the sizes for a GPU."""
@@ -41,8 +40,7 @@ def fit(command: Command) -> Command:
     plain = {"env.action_repeat": 1, "env.stochastic": False}
     command = command.choose(unset(command.config, plain), "the papers model single, certain steps")
     if has_two_players(command.config.env):
-        for layout in all_layouts(GameLayout).values():
-            command = layout.fit_env(command)
+        command = fit_channels(command)
     env = describe_env(command.config.env)
     spec = make_spec(env)
     # Random play takes long on Atari, and is needed only for games.

@@ -11,7 +11,7 @@ from muzero.envs.interface import DERIVED, saved_interface, saved_layout
 from muzero.envs.registry import describe_env, has_two_players, make_spec
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.base import GameLayout, Unsuitable
-from muzero.layouts.registry import all_layouts, as_entry, network_layout
+from muzero.layouts.registry import as_entry, network_layout
 from muzero.train.resolve import entities, games
 from muzero.train.resolve.command import Command, source_config
 from muzero.train.resolve.requirements import CHANCE_CODES, Requirements, of_layout, why_unmet
@@ -45,8 +45,7 @@ def fit(command: Command) -> Command:
     if _is_backgammon(command.composed.env):
         reason = "backgammon has no board to derive the mover's view from"
         command = command.coupled("view") or command.choose({"env.encoding": "mover_view"}, reason)
-    for each in all_layouts(GameLayout).values():
-        command = each.fit_env(command)
+    command = games.fit_channels(command)
 
     env = describe_env(command.before_presets.env)
     spec = make_spec(env)
