@@ -262,6 +262,10 @@ class ResNetConfig(NetworkConfig):
     """
     plane_sums: bool = False
     """For the board network: add a learned count of material to the value."""
+    line_size: int = limited(0, AT_LEAST_0)
+    """For the board network: the hidden units of an MLP that reads the pieces in each row, column
+    and diagonal, and adds its outputs to the inputs of the tower. 0 leaves it out.
+    """
     move_head: bool = False
     """For the board network: score a move by its square and its destination, instead of by a dense
     head with weights for every action. Needs a game whose moves lead from one square to another.

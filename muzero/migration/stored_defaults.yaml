@@ -108,6 +108,7 @@ network=resnet:
   global_pooling: false
   pooled_legality: false
   plane_sums: false
+  line_size: 0
   move_head: false
   pooled_transition: false
   transition_size: 0

@@ -58,6 +58,7 @@ ELSEWHERE = {
     "ResNetConfig.pooled_transition",  # tests/network/test_pooled_transition.py
     "ResNetConfig.pooled_legality",  # by the board network: tests/train/test_long_games.py
     "ResNetConfig.plane_sums",  # tests/layouts/test_board_actions.py
+    "ResNetConfig.line_size",  # tests/layouts/test_lines.py
     "ResNetConfig.move_head",  # tests/layouts/test_move_head.py
     "LearnerConfig.unroll_fraction",  # tests/learner/test_unroll_fraction.py
     "LearnerConfig.legal_loss_weight",

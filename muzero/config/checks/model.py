@@ -16,7 +16,7 @@ _READ_WITH = {
     ("learner.chance_loss_weight",): ("codes", "mlp frames"),
     ("network.pooled_legality", "network.pooled_transition", "network.plane_sums"): ("changes",),
     ("network.move_head", "network.global_pooling", "learner.unroll_fraction"): ("changes",),
-    ("learner.legal_loss_weight", "learner.decay_transition"): ("changes",),
+    ("learner.legal_loss_weight", "learner.decay_transition", "network.line_size"): ("changes",),
 }
 """The transitions, backbones or pairs of them that use each setting."""
 _READ_BY = {

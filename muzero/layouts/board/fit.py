@@ -22,15 +22,17 @@ MANY_PLANES = 12
 """The plain transition passes too few features to tell this many kinds of pieces apart."""
 UNROLLED_WITH_RULES = 0.125
 """Above 0, since such an agent can still be exported, or loaded with `search.dynamics=learned`."""
-_POOLING = ("global_pooling", "pooled_legality", "plane_sums")
+_POOLING = ("global_pooling", "pooled_legality", "plane_sums", "line_size")
 
 
 def fit_network(command: Command) -> Command:
     """Adds the board network, with its usual widths or those of `init_from`."""
     config = command.composed
     source = command.source
+    usual = block("board_network")
     if command.named_layout and command.named_layout.name == "board":
-        pooling = {f"network.{x}": getattr(source and source.network, x, True) for x in _POOLING}
+        theirs = source and source.network
+        pooling = {f"network.{x}": getattr(theirs, x, usual[f"network.{x}"]) for x in _POOLING}
         return command.choose(pooling, "the network reads a board")
     if "network" in command.given:
         return command
@@ -41,7 +43,7 @@ def fit_network(command: Command) -> Command:
         widths = {f"network.{name}": getattr(source.network, name) for name in names}
         reason += ", and the weights of init_from have these widths"
     else:
-        widths = block("board_network")
+        widths = usual
     if config.network.size is not None:
         widths = {f"network.{name}": widths[f"network.{name}"] for name in _POOLING}
     return command.choose({"network": "board"} | widths, reason)

@@ -1,7 +1,7 @@
 """Predicted changes in a game whose actions are played on the squares of a board.
 
-Shapes: `B` batch size, `A` actions, `P` planes, `C` channels, `N = H W` squares.
-A position is `[B, N, P]` in the mover's view, and `player` is `[B]` (int64).
+Shapes: `B` batch size, `A` actions, `P` planes, `I` inputs of the tower, `C` channels,
+`N = H W` squares. A position is `[B, N, P]` in the mover's view, and `player` is `[B]` (int64).
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
 from muzero.layouts.board.actions import ActionSlots
+from muzero.layouts.board.lines import NUM_LINE_PLANES, Lines
 from muzero.layouts.board.move_head import MoveHead
 from muzero.layouts.board.pooled_transition import PooledTransition
 from muzero.layouts.board.transition import HIDDEN_SIZE, ChangeTransition
@@ -62,7 +63,7 @@ class Tower(nn.Module):
         self.head = towers.head(num_outputs)
 
     def forward(self, planes: Tensor) -> tuple[Tensor, Tensor]:
-        """Maps `[B, P + 2, H, W]` to features `[B, N, C]` and the head's outputs."""
+        """Maps `[B, I, H, W]` to features `[B, N, C]` and the head's outputs."""
         features = self.scale_latent(self.representation(planes))
         return to_squares(features), self.head(features)
 
@@ -79,7 +80,7 @@ class SquareTower(AdaptedTower):
     """A user's tower, whose tokens are the squares."""
 
     def forward(self, planes: Tensor) -> Tensor:
-        """Maps `[B, P + 2, H, W]` to `[B, C, H, W]`."""
+        """Maps `[B, I, H, W]` to `[B, C, H, W]`."""
         return to_image(self.custom(to_squares(planes)).contiguous(), planes.shape[2:])
 
 
@@ -151,6 +152,7 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
         pooled_transition: bool = False,
         plane_sums: bool = False,
         move_head: bool = False,
+        line_size: int = 0,
     ) -> None:
         board = cast("Board", spec.state_layout)
         channels = towers.num_channels
@@ -172,9 +174,8 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
         self._board = board.height, board.width
         num_dense = board.num_unplaced_actions if move_head else spec.num_actions
         self._parts = num_dense, num_dense, sum(self._scalars)
-        planes = replace(
-            spec, observation_shape=(num_planes + 2, *self._board), num_stacked_frames=1
-        )
+        num_inputs = num_planes + 2 + NUM_LINE_PLANES * bool(line_size)
+        planes = replace(spec, observation_shape=(num_inputs, *self._board), num_stacked_frames=1)
         gains = torch.ones(num_planes + 2)
         gains[: board.num_planes][board.is_number] = NUMBER_GAIN
         self.register_buffer("gains", gains, persistent=False)
@@ -184,7 +185,7 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
         else:
             self.transition = ChangeTransition(board, num_planes, pools=self._remembers)
         self.tower = Tower(replace(towers, spec=planes), num_blocks, sum(self._parts))
-        self.tower_shape = TowerShape(shape[0], num_planes + 2, channels, self._board)
+        self.tower_shape = TowerShape(shape[0], num_inputs, channels, self._board)
         self.policy_square = zero_init(nn.Linear(channels, board.num_square_options))
         self.legal_square = zero_init(nn.Linear(channels, board.num_square_options))
         self.pooled, width = None, channels
@@ -199,6 +200,7 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
         self.sums = PlaneSums(board, value_support.size) if plane_sums else None
         self.policy_moves = MoveHead(board, channels) if move_head else None
         self.legal_moves = MoveHead(board, channels) if move_head else None
+        self.lines = Lines(*self._board, num_planes + 2, line_size) if line_size else None
         if board.has_chance and board.weighs_risks:
             self.add_risks(HIDDEN_SIZE)
 
@@ -237,10 +239,12 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
         return self.policy_logits(seen), seen.value
 
     def tower_inputs(self, position: Tensor, player: Tensor) -> Tensor:
-        """Returns `[B, P + 2, H, W]`."""
+        """Returns `[B, I, H, W]`: the planes, the player, a 1, and any features of the lines."""
         side = player.to(position.dtype)[:, None, None].expand(-1, position.shape[1], 1)
         # The plane of ones tells empty squares from the padding.
         planes = torch.cat((position, side, torch.ones_like(side)), 2) * self.gains
+        if self.lines is not None:
+            planes = torch.cat((planes, self.lines(planes)), 2)
         return to_image(planes, self._board)
 
     def encode(self, position: Tensor, player: Tensor) -> Encoding:
@@ -319,5 +323,6 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> Board
         pooled_transition=config.pooled_transition,
         plane_sums=config.plane_sums,
         move_head=config.move_head,
+        line_size=config.line_size,
         **supports,
     )
