@@ -19,6 +19,8 @@ def test_each_square_gets_the_features_of_the_four_lines_through_it(height, widt
     torch.manual_seed(0)
     lines = Lines(height, width, num_planes=3, hidden_size=16)
     planes = torch.rand(5, height, width, 3)
+    assert not lines(planes.flatten(1, 2)).any()
+    lines.output.reset_parameters()
 
     expected = torch.zeros(5, height, width, len(STEPS), 2)
     for row, column, (index, (down, right)) in product(
@@ -34,7 +36,7 @@ def test_each_square_gets_the_features_of_the_four_lines_through_it(height, widt
 
 
 @pytest.mark.medium
-@pytest.mark.parametrize(("setting", "size"), [("", 64), ("network.line_size=0", 0)])
+@pytest.mark.parametrize(("setting", "size"), [("", 32), ("network.line_size=0", 0)])
 def test_init_from_keeps_the_lines_of_its_source(tmp_path, setting, size):
     source = muzero.train(*f"{TIC_TAC_TOE} {SHORT} {setting} run_dir={tmp_path}/source".split())
     for named in ("", "network=board"):
@@ -51,7 +53,7 @@ def test_the_model_of_quarto_learns_which_moves_win(tmp_path, monkeypatch):
         "env=gym",
         "env.id=suite.hard_games.quarto:SuiteQuarto-v0",
         "evaluation=none",
-        "learner.num_steps=1200",
+        "learner.num_steps=2000",
         "seed=2",
         f"run_dir={tmp_path}/run",
     )

@@ -5,4 +5,4 @@ network:
   global_pooling: true
   pooled_legality: true
   plane_sums: true
-  line_size: 64
+  line_size: 32

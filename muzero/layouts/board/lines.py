@@ -7,6 +7,8 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
+from muzero.network.layers import zero_init
+
 NUM_DIRECTIONS = 4
 FEATURES_PER_LINE = 2
 NUM_LINE_PLANES = NUM_DIRECTIONS * FEATURES_PER_LINE
@@ -43,7 +45,8 @@ class Lines(nn.Module):
         self._gain = 2.0 / max(height, width) ** 0.5
         self.hidden = nn.Linear(num_planes, hidden_size)
         nn.init.constant_(self.hidden.bias, -THRESHOLD)
-        self.output = nn.Linear(hidden_size, FEATURES_PER_LINE)
+        # Random features would distract the tower from local patterns, as in Connect Four.
+        self.output = zero_init(nn.Linear(hidden_size, FEATURES_PER_LINE))
 
     def forward(self, planes: Tensor) -> Tensor:
         """Maps `[B, N, P]` to `[B, N, NUM_LINE_PLANES]`."""
