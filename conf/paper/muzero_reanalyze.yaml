@@ -7,7 +7,7 @@ defaults:
 
 reanalyze:
   fresh_fraction: 0.8
-  # No target counts as fresh for long, so `max_share` of the searches always go to stored positions.
+  # No target stays fresh for long, so stored positions always get `max_share` of the searches.
   max_target_age: 0
   batch_size: 512
   # Without it, repeated searches sharpen the policy until it explores nothing.
