@@ -3,14 +3,15 @@ SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
-# The first interpreter on the PATH with a supported version.
-FITS := import sys; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 13))
-PYTHON ?= $(shell for p in python3 python3.13 python3.12 python3.11; do \
-	$$p -c '$(FITS)' 2>/dev/null && { echo $$p; break; }; done)
+VERSION := $(shell cat .python-version)
+FITS := import platform, sys; sys.exit(not platform.python_version().startswith("$(VERSION)."))
+PYTHON ?= python$(VERSION)
+COMMA := ,
 VENV := .venv
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.installed
-EXTRAS ?= dev,docs,tensorboard,atari,box2d,mujoco,dmcontrol,minatar,minari,popgym,pettingzoo,hub,onnx,oracle,plots,solver,chess,sweep
+# Box2D is built from source, so its tests run only where SWIG is installed.
+EXTRAS ?= $(if $(shell command -v swig),box2d$(COMMA))dev,docs,tensorboard,atari,mujoco,dmcontrol,minatar,minari,popgym,pettingzoo,hub,onnx,oracle,plots,solver,chess,sweep
 
 # One thread per process: tests run in parallel, and each PyTorch process would use every core.
 # Containers often disable bytecode caching; without it, hundreds of processes would recompile the source.
@@ -27,14 +28,17 @@ TEST_WORKERS ?= 3
 help:  ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-setup: $(STAMP)  ## create .venv with all development dependencies (PYTHON=python3.12 selects the interpreter)
+setup: $(STAMP)  ## create .venv with all development dependencies (PYTHON=... selects the interpreter)
 
-$(STAMP): pyproject.toml constraints.txt
-	@python="$(PYTHON)"; $${python:-false} -c '$(FITS)' 2>/dev/null || { echo "$${python:-python3} is not Python" \
-		"3.11, 3.12 or 3.13; install one of them and select it: make setup PYTHON=python3.12" >&2; exit 1; }
+$(STAMP): pyproject.toml constraints.txt .python-version
+	@"$(PYTHON)" -c '$(FITS)' 2>/dev/null || { echo "$(PYTHON) is missing or is not Python $(VERSION);" \
+		"install that version, or select it: make setup PYTHON=/path/to/python" >&2; exit 1; }
+	@[ ! -e $(VENV) ] || $(BIN)/python -c '$(FITS)' 2>/dev/null || { echo "$(VENV) does not have" \
+		"Python $(VERSION); remove it with \`make clean\`, and try again" >&2; exit 1; }
 	[ -x $(BIN)/python ] || "$(PYTHON)" -m venv $(VENV)
 	$(BIN)/python -m pip install --quiet -c constraints.txt torch
 	$(BIN)/python -m pip install --quiet -c constraints.txt -e ".[$(EXTRAS)]"
+	$(if $(findstring dmcontrol,$(EXTRAS)),$(BIN)/python -m pip install --quiet -c constraints.txt --no-deps dm-control)
 	@touch $@
 
 train: setup  ## train MuZero on the puzzle of the tutorial

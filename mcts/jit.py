@@ -12,21 +12,20 @@ import tempfile
 from collections.abc import Callable, Iterable
 from functools import cache, cached_property
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from numba import config, njit, types
 from numba.core.registry import CPUDispatcher
 
 from mcts.compile_once import SharedCache
 
-_F = TypeVar("_F", bound=Callable[..., Any])
 _OPTIONS: dict[str, Any] = {"error_model": "numpy", "_nrt": False, "no_cfunc_wrapper": True}
 
 
-def inlined(function: _F) -> _F:
+def inlined[F: Callable[..., Any]](function: F) -> F:
     """Compile a helper that is inlined into the kernels that call it."""
     options = {"nopython": True, "forceinline": True, "no_cpython_wrapper": True, **_OPTIONS}
-    return cast(_F, _with_plain_integers(_Helper(function, targetoptions=options)))
+    return cast(F, _with_plain_integers(_Helper(function, targetoptions=options)))
 
 
 class _Helper(CPUDispatcher):
@@ -60,25 +59,26 @@ def _plain(kind: Any) -> Any:
     return types.int64 if kind in types.signed_domain else kind
 
 
-def kernel(function: _F) -> _F:
+def kernel[F: Callable[..., Any]](function: F) -> F:
     """Apply `compile_kernel` to a function whose dependencies `sources_beside` finds."""
     return compile_kernel(function, sources_beside(function))
 
 
-def compile_kernel(function: _F, sources: str) -> _F:
+def compile_kernel[F: Callable[..., Any]](function: F, sources: str) -> F:
     """Compile an entry point that releases the GIL and is cached on disk (see `keep`)."""
     compiled = _with_plain_integers(njit(nogil=True, **_OPTIONS)(function))
     keep(compiled, sources)
-    return cast(_F, compiled)
+    return cast(F, compiled)
 
 
-def compiled(**options: Any) -> Callable[[_F], _F]:
+def compiled[F: Callable[..., Any]](**options: Any) -> Callable[[F], F]:
     """Like `kernel`, but allows array allocation and passes `options` to Numba."""
 
-    def decorate(function: _F) -> _F:
-        made = njit(nogil=True, **{"no_cfunc_wrapper": True} | options)(function)
+    def decorate(function: F) -> F:
+        settings: dict[str, Any] = {"no_cfunc_wrapper": True, **options}
+        made = njit(nogil=True, **settings)(function)
         keep(made, sources_beside(function))
-        return cast(_F, made)
+        return cast(F, made)
 
     return decorate
 

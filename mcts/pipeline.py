@@ -8,7 +8,7 @@ has `ceil(B / 2)` of the `B` rows.
 import threading
 from collections.abc import Callable
 from dataclasses import fields
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -16,9 +16,6 @@ import numpy.typing as npt
 from mcts.base import BoolArray, FloatArray, KeptSubtrees, Model, RootOutput, SearchOutput
 from mcts.policies import SearchSettings
 from mcts.search import Search
-
-First = TypeVar("First")
-Second = TypeVar("Second")
 
 
 class Stopped(Exception):
@@ -30,7 +27,7 @@ def split_rows(num_rows: int) -> int:
     return (num_rows + 1) // 2
 
 
-def call_both(
+def call_both[First, Second](
     first: Callable[[threading.Event], First], second: Callable[[threading.Event], Second]
 ) -> tuple[First, Second]:
     """Call two functions concurrently and return both results.

@@ -10,11 +10,11 @@ import random
 import sys
 import time
 from collections import Counter
+from compression import zstd
 from pathlib import Path
 from subprocess import PIPE, Popen
 
 import chess
-import zstandard
 from chess.engine import Limit, SimpleEngine
 
 from muzero.host.engine_command import find_command
@@ -45,7 +45,7 @@ def record(command: list[str], path: Path, games: int, depth: int, rng: random.R
     """Writes games of Stockfish against itself, compressed with Zstandard."""
     with (
         Popen(command, stdin=PIPE, stdout=PIPE, text=True, bufsize=1) as stockfish,
-        zstandard.open(path, "wt") as file,
+        zstd.open(path, "wt") as file,
     ):
         for _ in range(games):
             board = random_opening(rng, rng.randint(1, RECORDED_OPENING))

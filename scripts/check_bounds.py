@@ -4,8 +4,8 @@
     python scripts/check_bounds.py lowest
 
 Each gets a temporary environment with a CPU build of torch. If micromamba is installed, Python and
-torch come from conda-forge, so the lowest and newest Python are tested too. Otherwise this Python
-is used, and on Linux torch comes from PyTorch's index of CPU wheels.
+torch come from conda-forge. Otherwise this Python is used, and on Linux torch comes from PyTorch's
+index of CPU wheels.
 """
 
 import argparse
@@ -48,21 +48,19 @@ def lower_bounds(project: dict[str, Any]) -> dict[str, str]:
     bounds = {}
     optional = [each for extra in EXTRAS for each in project["optional-dependencies"][extra]]
     for requirement in project["dependencies"] + optional:
-        found = re.match(r"([\w-]+)>=([\d.]+)", requirement)
+        found = re.match(r"([\w-]+)>=([\w.]+)", requirement)
         if found is None:
             raise ValueError(f"pyproject.toml: {requirement} has no lower bound")
         bounds[found[1]] = found[2]
     return bounds
 
 
-def create_environment(folder: Path, python_range: str, torch: str | None, end: str) -> Path:
+def create_environment(folder: Path, python_range: str, torch: str | None) -> Path:
     """Creates an environment with torch at that version, or the newest; returns its interpreter."""
     python = folder / "bin" / "python"
     pin = "" if torch is None else f"=={torch}"
     if shutil.which("micromamba"):
-        lowest = python_range.partition(",")[0].removeprefix(">=")
-        version = f"python={lowest}" if end == "lowest" else f"python{python_range}"
-        packages = (version, "pip", f"pytorch-cpu{pin}")
+        packages = (f"python{python_range}", "pip", f"pytorch-cpu{pin}")
         _run("micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", *packages)
     else:
         _run(sys.executable, "-m", "venv", folder)
@@ -76,7 +74,7 @@ def check(end: str, folder: Path) -> tuple[bool, str]:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     bounds = lower_bounds(project)
     pins = bounds if end == "lowest" else {}
-    python = create_environment(folder / "env", project["requires-python"], pins.get("torch"), end)
+    python = create_environment(folder / "env", project["requires-python"], pins.get("torch"))
     # Torch is left out: upgrading it from PyPI would bring a CUDA build.
     wanted = [f"{name}=={pins[name]}" if pins else name for name in bounds if name != "torch"]
     wanted += ["-e", f"{ROOT}[{','.join(EXTRAS)}]", "pytest", "hypothesis", "scipy"]

@@ -7,7 +7,7 @@ import pytest
 from muzero.config.store import config_groups
 
 _DM_CONTROL = [
-    pytest.mark.skipif(find_spec("shimmy") is None, reason="needs the extra `dmcontrol`"),
+    pytest.mark.skipif(find_spec("dm_control") is None, reason="needs the extra `dmcontrol`"),
 ]
 _MARKS = {
     "atari_100k_cpu": [pytest.mark.atari],

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from copy import deepcopy
 from functools import cache
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -36,8 +36,6 @@ what this relative change of the weights does to it.
 NOISE = 1e-4
 """Smaller differences are ignored: in an output, and relative to the largest gradient."""
 
-_Network = TypeVar("_Network", bound=nn.Module)
-
 
 class Results(NamedTuple):
     """What a kernel has to reproduce, by name."""
@@ -46,10 +44,10 @@ class Results(NamedTuple):
     gradients: Mapping[str, npt.ArrayLike] = {}
 
 
-def find_difference(
-    network: _Network,
-    kernel: Callable[[_Network], Results],
-    modules: Callable[[_Network], Results],
+def find_difference[Network: nn.Module](
+    network: Network,
+    kernel: Callable[[Network], Results],
+    modules: Callable[[Network], Results],
 ) -> str | None:
     """Returns how a kernel's results differ from the modules', or None if it reproduces them.
 

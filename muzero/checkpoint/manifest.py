@@ -17,7 +17,7 @@ from muzero.host.version import __version__
 
 MANIFEST = "MANIFEST.json"
 FORMAT_VERSION = 1
-_PACKAGES = ("numpy", "torch", "numba", "safetensors", "zstandard")
+_PACKAGES = ("numpy", "torch", "numba", "safetensors")
 
 
 class UnknownFormatError(Exception):

@@ -9,6 +9,7 @@ import json
 import math
 import re
 from collections.abc import Callable, Iterator, Mapping
+from compression import zstd
 from hashlib import sha256
 from pathlib import Path
 from typing import Any, BinaryIO, NamedTuple
@@ -16,7 +17,6 @@ from typing import Any, BinaryIO, NamedTuple
 import numpy as np
 import safetensors.torch
 import torch
-import zstandard
 
 from muzero.host.durable import CHUNK_BYTES, FileDigest
 
@@ -94,9 +94,9 @@ def read_array(path: Path, expected: FileDigest, raw_bytes: int) -> np.ndarray:
     """Reads an array and verifies its checksum in the same pass."""
     with path.open("rb") as file:
         source = _HashingReader(file)
-        stream: BinaryIO = io.BufferedReader(source, CHUNK_BYTES)
+        stream: io.BufferedIOBase = io.BufferedReader(source, CHUNK_BYTES)
         if path.suffix == ".zst":
-            stream = zstandard.ZstdDecompressor().stream_reader(stream, closefd=False)
+            stream = zstd.ZstdFile(stream)
         try:
             array = _read_npy(stream, raw_bytes)
         except Exception as error:  # numpy may raise anything for a damaged npy header
@@ -151,7 +151,7 @@ def _sampled_ratio(array: np.ndarray) -> float:
     )
     starts = np.linspace(0, max(0, data.size - _SAMPLE_BYTES // 8), 8, dtype=np.int64)
     sample = b"".join(data[start : start + _SAMPLE_BYTES // 8].tobytes() for start in starts)
-    return len(zstandard.ZstdCompressor(level=1).compress(sample)) / len(sample)
+    return len(zstd.compress(sample, level=1)) / len(sample)
 
 
 def _as_bytes(array: np.ndarray) -> np.ndarray:
@@ -171,7 +171,7 @@ def _npy_chunks(array: np.ndarray) -> Iterator[bytes | memoryview]:
 
 
 def _compressed(chunks: Iterator[bytes | memoryview]) -> Iterator[bytes | memoryview]:
-    compressor = zstandard.ZstdCompressor(level=1).compressobj()
+    compressor = zstd.ZstdCompressor(level=1)
     for chunk in chunks:
         yield compressor.compress(chunk)
     yield compressor.flush()
@@ -189,7 +189,7 @@ def _tensor_chunks(tensors: Mapping[str, torch.Tensor]) -> Iterator[bytes | memo
     yield safetensors.torch.save(plain)
 
 
-def _read_npy(stream: BinaryIO, raw_bytes: int) -> np.ndarray:
+def _read_npy(stream: io.BufferedIOBase, raw_bytes: int) -> np.ndarray:
     version = np.lib.format.read_magic(stream)
     if version != (1, 0):
         raise ValueError(f"npy version {version} is not known")
@@ -200,7 +200,8 @@ def _read_npy(stream: BinaryIO, raw_bytes: int) -> np.ndarray:
     if array.size:
         view = array.reshape(-1).view(np.uint8).data
         while view.nbytes:
-            count = stream.readinto(view)  # type: ignore[attr-defined]
+            # In chunks, because the decompressor builds a copy of all that is requested.
+            count = stream.readinto(view[:CHUNK_BYTES])
             if not count:
                 raise EOFError("it ends too early")
             view = view[count:]

@@ -4,7 +4,7 @@ import dataclasses
 import shlex
 import typing
 from collections.abc import Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from omegaconf import MISSING, OmegaConf
 from omegaconf.errors import OmegaConfBaseException
@@ -15,10 +15,8 @@ from muzero.config.suggest import explain_unknown, setting_names
 from muzero.host.literal import is_quoted, split_list
 from muzero.storage.runs import run_exists
 
-Schema = TypeVar("Schema")
 
-
-def parse_arguments(
+def parse_arguments[Schema](
     arguments: Sequence[str], schema: type[Schema], *, program: str, overrides: bool = True
 ) -> tuple[Schema, list[str]]:
     """Returns the command's own settings, and the config overrides for `load_config`.

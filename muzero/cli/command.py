@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from muzero.host.closed_output import ignoring_closed_output
 from muzero.host.engine_command import EngineError
@@ -21,8 +21,6 @@ from muzero.host.interrupt import (
 )
 from muzero.host.user_code import passed_through_user_code
 
-Schema = TypeVar("Schema")
-
 USER_ERROR = 2
 """Exit status after invalid input."""
 
@@ -31,7 +29,7 @@ REQUIRED: Any = "???"
 """Default of a required setting. It equals OmegaConf's `MISSING`, which takes 0.1 s to import."""
 
 
-def run_command(
+def run_command[Schema](
     task: Callable[[Schema, list[str]], None],
     schema: type[Schema],
     *,

@@ -32,7 +32,7 @@ def compare(folders: Sequence[Path], to: Path, *, games: int, simulations: int) 
     header, rows = standings(arms, results)
     widths = [max(map(len, column)) for column in zip(header, *rows, strict=True)]
     for row in (header, *rows) if rows else ():
-        print("  ".join(map(str.ljust, row, widths)).rstrip())
+        print("  ".join(map(str.ljust, row, widths, strict=True)).rstrip())
     print(*verdicts(arms, results), *results.notes, f"{len(folders)} runs: {to}", sep="\n")
 
 

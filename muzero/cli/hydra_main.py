@@ -14,9 +14,9 @@ from tempfile import TemporaryDirectory
 
 import hydra
 from hydra._internal.config_loader_impl import ConfigLoaderImpl
-from hydra._internal.hydra import Hydra
 from hydra.core.hydra_config import HydraConfig
 from hydra.types import RunMode
+from hydra.utils import execution_whitelist
 from omegaconf import DictConfig, OmegaConf
 
 from muzero.cli.command import fail, reporting_errors, shows_traceback
@@ -55,17 +55,8 @@ from muzero.storage.runs import run_exists, run_folder
 logger = logging.getLogger(__name__)
 
 _SHOWING = ("--cfg", "-c", "--package", "-p")
-_MAY_SET_MODE = (
-    "-cd",
-    "-cp",
-    "-cn",
-    "--config",
-    "hydra.mode",
-    "hydra.searchpath",
-    "hydra/",
-    "hydra=",
-)
-"""The built-in files do not set `hydra.mode`, so it takes one of these arguments."""
+_LOGGING_TARGETS = ["muzero.metrics.progress.rich_handler", "muzero.host.log_file.LogFile"]
+"""What conf/hydra/job_logging may make Hydra call, besides the standard library's handlers."""
 _NO_ARGUMENTS = """\
 No arguments given; training tic-tac-toe (muzero-train experiment=tictactoe). See also:
   muzero-train experiment=cartpole                     another recipe
@@ -147,14 +138,16 @@ def hydra_main(
             preview(composed)
             return None
         job = partial(_run, task, composed, new_config, changes)
-        return sweep.run(job) if is_sweep() else job()
+        # The whitelist is for the trainer's config, not for a user's own calls of `instantiate`.
+        with execution_whitelist(None, reset=True):
+            return sweep.run(job) if is_sweep() else job()
 
     program, previous = sys.argv[0], sys.argv
     try:
         context = _previewing(prepared) if is_preview else nullcontext(prepared)
-        with recipe_sources(), _patched_hydra(prepared), context as own:
+        with recipe_sources(), _interruptible_composition(), context as own:
             sys.argv = [program, *own]
-            hydra.main(version_base="1.3", config_path=config_dir(), config_name="config")(run)()
+            hydra.main(config_dir(), "config", execution_whitelist=_LOGGING_TARGETS)(run)()
     except BaseException:
         sweep.abort()
         raise
@@ -164,18 +157,14 @@ def hydra_main(
 
 
 @contextmanager
-def _patched_hydra(arguments: Sequence[str]) -> Iterator[None]:
-    """Makes Hydra's compositions interruptible, and skips an unnecessary one."""
-    originals = ConfigLoaderImpl.load_configuration, Hydra.get_mode
-    # Otherwise Hydra prints the errors that Ctrl-C causes in the middle of a composition.
-    ConfigLoaderImpl.load_configuration = plain_interrupt()(originals[0])  # type: ignore[method-assign]
-    if not any(each.lstrip("+").startswith(_MAY_SET_MODE) for each in arguments):
-        # It composes the whole config only to look for `hydra.mode`.
-        Hydra.get_mode = lambda self, config_name, overrides: None  # type: ignore[method-assign]
+def _interruptible_composition() -> Iterator[None]:
+    """Keeps Hydra from printing the errors that Ctrl-C causes in the middle of a composition."""
+    original = ConfigLoaderImpl._load_configuration
+    ConfigLoaderImpl._load_configuration = plain_interrupt()(original)  # type: ignore[method-assign]
     try:
         yield
     finally:
-        ConfigLoaderImpl.load_configuration, Hydra.get_mode = originals  # type: ignore[method-assign]
+        ConfigLoaderImpl._load_configuration = original  # type: ignore[method-assign]
 
 
 @contextmanager

@@ -168,7 +168,7 @@ def _compose_choices(folder: str, choices: tuple[str, ...]) -> DictConfig:
     with (
         _isolated_hydra(),
         recipe_sources(),
-        hydra.initialize_config_dir(version_base="1.3", config_dir=folder),
+        hydra.initialize_config_dir(config_dir=folder),
     ):
         composed = hydra.compose("config", list(choices))
     composed.run_dir = _NO_RUN  # its default is the directory of a job

@@ -2,9 +2,7 @@
 
 import dataclasses
 import math
-from typing import Any, NamedTuple, TypeVar
-
-Value = TypeVar("Value")
+from typing import Any, NamedTuple
 
 
 class Range(NamedTuple):
@@ -42,13 +40,13 @@ FRACTION = Range(0, 1)
 FINITE = Range()
 
 
-def limited(default: Value, limits: Range, *, compare: bool = True) -> Value:
+def limited[Value](default: Value, limits: Range, *, compare: bool = True) -> Value:
     """Declares a number within `limits`. null is valid wherever the type allows it."""
     made: Any = dataclasses.field(default=default, compare=compare, metadata={"range": limits})
     return made  # typed as the value, so that it matches the field's annotation
 
 
-def limited_list(default: list[Value], limits: Range) -> list[Value]:
+def limited_list[Value](default: list[Value], limits: Range) -> list[Value]:
     """Declares a list of numbers, each within `limits`."""
     made: Any = dataclasses.field(default_factory=default.copy, metadata={"range": limits})
     return made

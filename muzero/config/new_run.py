@@ -23,7 +23,7 @@ def new_run_command(run: Path, history: Sequence[str], overrides: Sequence[str])
     """
     try:
         program, *arguments = shlex.split(history[0])
-    except (IndexError, ValueError):  # the file has been edited
+    except IndexError, ValueError:  # the file has been edited
         return None
     if program != _PROGRAM:
         return None

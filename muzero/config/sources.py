@@ -8,7 +8,7 @@ from copy import copy
 from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import yaml
 from hydra._internal.core_plugins import structured_config_source
@@ -25,14 +25,13 @@ from muzero.config.dependent import PendingFiles
 from muzero.config.schema import Config
 from muzero.host.text_files import read_text
 
-_Settings = TypeVar("_Settings", bound=DictConfig | ListConfig)
 _SECTIONS = {field.name for field in fields(Config) if is_dataclass(field.default_factory)}
 _HYDRA_PACKAGES = ("_global_", "_group_", "_here_", "hydra")
 
 
-def cloned(settings: _Settings) -> _Settings:
+def cloned[Settings: DictConfig | ListConfig](settings: Settings) -> Settings:
     """Returns a deep copy, in a quarter of the time that OmegaConf's own takes."""
-    clone: _Settings = pickle.loads(pickle.dumps(settings))
+    clone: Settings = pickle.loads(pickle.dumps(settings))
     return clone
 
 
@@ -52,7 +51,8 @@ def _parse(text: str, path: Path) -> DictConfig:
         mark = getattr(error, "problem_mark", None)
         place = path if mark is None else f"{path}, line {mark.line + 1}"
         problem = getattr(error, "problem", None) or " ".join(str(error).split())
-        hint = "; indent with spaces, not with tabs" if "'\\t'" in problem else ""
+        is_tab = mark is not None and text.startswith("\t", mark.index)
+        hint = "; indent with spaces, not with tabs" if is_tab else ""
         raise ValueError(f"{place}: {problem}{hint}") from error
     except (OSError, OmegaConfBaseException) as error:  # a bare number; an invalid key or `${`
         raise ValueError(f"{path} cannot be read: {str(error).splitlines()[0]}") from error
@@ -159,7 +159,7 @@ def _model_is(name: str, *, _root_: DictConfig) -> bool:
 
 def register_sources() -> None:
     """Registers the source of schemas and the resolver `model_is`. Safe to call repeatedly."""
-    OmegaConf.register_new_resolver("model_is", _model_is, replace=True)
+    OmegaConf.register_resolver("model_is", _model_is, replace=True)
     Plugins.instance()  # registers Hydra's sources, which `register` cannot replace
     SourcesRegistry.instance().types[StructuredConfigSource.scheme()] = StructuredConfigSource
 
@@ -173,5 +173,9 @@ def maximize_in_optuna() -> None:
         return
     optuna.node.direction = "maximize"
     store.store(
-        group="hydra/sweeper", name="optuna", node=optuna.node, provider=optuna.provider or "optuna"
+        group="hydra/sweeper",
+        name="optuna",
+        node=optuna.node,
+        provider=optuna.provider or "optuna",
+        replace=True,
     )

@@ -97,16 +97,16 @@ def choices() -> str:
 def register() -> None:
     """Registers the schemas and the resolvers with Hydra. Safe to call repeatedly."""
     store = ConfigStore.instance()
-    store.store(name="schema", node=Config)
+    store.store(name="schema", node=Config, replace=True)
     for section, variants in VARIANTS.items():
         for kind, variant in variants.items():
-            store.store(group=f"schema/{section}", name=kind, node=variant)
+            store.store(group=f"schema/{section}", name=kind, node=variant, replace=True)
     register_sources()
     maximize_in_optuna()
-    OmegaConf.register_new_resolver("first", first, replace=True)
-    OmegaConf.register_new_resolver("folder_name", folder_name, replace=True)
-    OmegaConf.register_new_resolver("choices", choices, replace=True)
-    OmegaConf.register_new_resolver("settings_tier", list_tier, replace=True)
+    OmegaConf.register_resolver("first", first, replace=True)
+    OmegaConf.register_resolver("folder_name", folder_name, replace=True)
+    OmegaConf.register_resolver("choices", choices, replace=True)
+    OmegaConf.register_resolver("settings_tier", list_tier, replace=True)
 
 
 def to_config(composed: DictConfig) -> Config:
@@ -269,7 +269,7 @@ def _checkpoint_copy(run: Path) -> tuple[Path, dict[str, Any]] | None:
     for path in sorted(run.glob(f"checkpoints/step_*[0-9]/{_CHECKPOINT_COPY}"), reverse=True):
         try:
             settings = json.loads(path.read_bytes())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             continue
         if isinstance(settings, dict):
             return path, settings

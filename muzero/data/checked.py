@@ -6,9 +6,8 @@ game records is slow, and their episodes are therefore kept, compressed, instead
 
 import pickle
 from collections.abc import Hashable, Iterator
+from compression import zstd
 from dataclasses import dataclass, field
-
-import zstandard
 
 from muzero.data.episode import Episode
 
@@ -29,13 +28,11 @@ class CheckedData:
         """Counts the next episode, and keeps it if `conversion` is set."""
         self.num_steps += episode.segment.count
         if self.conversion is not None:
-            # Copied, because the result keeps the allocation for its largest possible size.
-            packed = bytes(memoryview(zstandard.compress(pickle.dumps(episode, 5), 1)))
-            self._packed.append(packed)
+            self._packed.append(zstd.compress(pickle.dumps(episode, 5), level=1))
 
     def episodes(self) -> Iterator[Episode]:
         """Yields copies of the kept episodes."""
-        return (pickle.loads(zstandard.decompress(packed)) for packed in self._packed)
+        return (pickle.loads(zstd.decompress(packed)) for packed in self._packed)
 
 
 _latest: CheckedData | None = None

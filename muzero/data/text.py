@@ -49,6 +49,10 @@ def _read(path: Path, encoding: str, read: Callable[[io.TextIOBase], str]) -> It
                         "Minari datasets or runs; save text as UTF-8"
                     )
                 yield text
+    except EOFError as error:
+        raise ValueError(
+            f"{path} cannot be read: it is truncated; data.max_steps reads only its start"
+        ) from error
     except ERRORS as error:
         reason = getattr(error, "strerror", None) or error
         raise ValueError(f"{path} cannot be read: {reason}") from error

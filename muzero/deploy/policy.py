@@ -130,7 +130,7 @@ class _Flatten(nn.Module):
         self._is_one_hot = isinstance(field.space, spaces.Discrete | spaces.MultiDiscrete)
         if self._is_one_hot:
             low, high = (np.ravel(each).astype(np.int64) for each in action_bounds(field.space))
-            values = np.concatenate(list(map(np.arange, low, high + 1)))
+            values = np.concatenate(list(map(np.arange, low, high + 1, strict=True)))
             entries = np.repeat(np.arange(self._size), high + 1 - low)
             self.register_buffer("entries", torch.tensor(entries))
             self.register_buffer("values", torch.tensor(values))

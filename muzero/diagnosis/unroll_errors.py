@@ -34,13 +34,15 @@ def unroll_errors(network: MuZeroNetwork, data: Trajectories, max_depth: int) ->
         action = as_tensor(data.action[:, env], network.spec.actions)
         time = np.arange(len(action))
         continues = ~data.ended[:, env] & (time < len(action) - 1)
-        time, latent = time[data.is_searched[:, env]], latent[data.is_searched[:, env]]
+        time = time[data.is_searched[:, env]]
+        latent = latent[torch.from_numpy(time)]
         for depth, errors in enumerate(found):
             if depth > 0 and len(time) > 0:
                 following, reward_logits, _ = network.step(latent, action[time])
                 reward = network.reward(latent, reward_logits).numpy()
                 errors["reward"].append(reward - data.reward[time, env])
-                time, latent = time[continues[time]] + 1, following[continues[time]]
+                latent = following[torch.from_numpy(continues[time])]
+                time = time[continues[time]] + 1
             if len(time) == 0:
                 break
             policy, value_logits = (

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 from muzero.config.environments import EnvConfig, GymConfig
 from muzero.config.schema import Config
@@ -21,8 +21,6 @@ from muzero.envs.symmetry import Symmetries
 from muzero.layouts.base import BaseLayout
 from muzero.layouts.plain import from_plain
 from muzero.layouts.registry import from_entry
-
-AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
 
 ENV_SETTINGS = (
     *("num_stacked_frames", "encoding", "frame_shape", "screen_size", "grayscale", "channels"),
@@ -89,7 +87,7 @@ def race_summary(config: EnvConfig) -> str | None:
     return summary
 
 
-def with_interface(config: AnyConfig, **entries: Any) -> AnyConfig:
+def with_interface[AnyConfig: EnvConfig](config: AnyConfig, **entries: Any) -> AnyConfig:
     """Returns `config` with `entries` added to its description."""
     return _with_entries(config, saved_interface(config) | entries)
 
@@ -125,7 +123,7 @@ def check_settings(config: Config, spec: EnvSpec) -> None:
         )
 
 
-def _with_entries(config: AnyConfig, entries: dict[str, Any]) -> AnyConfig:
+def _with_entries[AnyConfig: EnvConfig](config: AnyConfig, entries: dict[str, Any]) -> AnyConfig:
     text = json.dumps(entries)
     # Key names are user text, and OmegaConf would resolve `${...}` in them.
     return replace(config, interface=text.replace("$", "\\u0024"))

@@ -11,7 +11,6 @@ from muzero.envs.display import Reader
 from muzero.envs.game import Game, GameFrames, is_gym_game
 from muzero.envs.interface import (
     INHERITED,
-    AnyConfig,
     as_trained,
     describe_spec,
     saved_interface,
@@ -73,7 +72,7 @@ def make_screens(config: EnvConfig, batch_size: int) -> BatchedEnv:
     return AtariScreens(config, batch_size)
 
 
-def untracked(config: AnyConfig) -> AnyConfig:
+def untracked[AnyConfig: EnvConfig](config: AnyConfig) -> AnyConfig:
     """Returns the settings under which an adapter's observations pass through no tracker."""
     changes: dict[str, Any] = {config.tracker: False} if config.tracker else {}
     return replace(config, **changes)
@@ -116,7 +115,7 @@ def has_two_players(env: EnvConfig) -> bool:
     return shows_two_players(env)
 
 
-def describe_env(config: AnyConfig) -> AnyConfig:
+def describe_env[AnyConfig: EnvConfig](config: AnyConfig) -> AnyConfig:
     """Returns `config` for a new run, with `env.interface` describing the environment as it is now.
 
     Only the entries that the run takes from `init_from` are kept.

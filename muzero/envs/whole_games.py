@@ -2,13 +2,12 @@
 
 from dataclasses import replace
 
-from muzero.config.environments import AtariConfig, GymConfig
-from muzero.envs.interface import AnyConfig
+from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 
 _ENVPOOL_ARGUMENTS = ("episodic_life", "reward_clip")
 
 
-def whole_games(config: AnyConfig) -> AnyConfig:
+def whole_games[AnyConfig: EnvConfig](config: AnyConfig) -> AnyConfig:
     """Returns the settings under which a game outlasts a lost life and reports its raw score."""
     if isinstance(config, AtariConfig):
         return replace(config, episodic_life=False)

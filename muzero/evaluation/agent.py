@@ -8,7 +8,7 @@ import math
 import time
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from copy import deepcopy
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import numpy as np
 import numpy.typing as npt
@@ -49,7 +49,6 @@ __all__ = [
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 WITHOUT_COPIES = "This agent searches its learned model instead of the rules, and may be weaker"
 
 
@@ -431,7 +430,7 @@ class Agent:
         decision.record(memories)
         return decision.actions, decision.values
 
-    def _with_actor(self, states: Sequence[State] | None, search: Callable[[Actor], T]) -> T:
+    def _with_actor[T](self, states: Sequence[State] | None, search: Callable[[Actor], T]) -> T:
         """Calls `search` with the actor for these states, and again if a copy fails in it."""
         guard = self.copy_guard
         if guard.failure is None:

@@ -240,7 +240,7 @@ def _is_one_of(space: Any, value: Any) -> bool:
         keys = space.keys() & value.keys() if isinstance(value, Mapping) else ()
         return bool(keys) and all(_is_one_of(space[key], value[key]) for key in keys)
     if isinstance(space, spaces.Tuple):
-        return isinstance(value, tuple) and all(map(_is_one_of, space, value))
+        return isinstance(value, tuple) and all(map(_is_one_of, space, value, strict=False))
     return not isinstance(value, tuple | Mapping) and np.shape(value) == space.shape
 
 

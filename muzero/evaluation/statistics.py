@@ -2,14 +2,12 @@
 
 from collections.abc import Hashable, Sequence
 from statistics import NormalDist
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
-Item = TypeVar("Item")
 
-
-def first_of_each(items: Sequence[Item], keys: Sequence[Hashable]) -> list[Item]:
+def first_of_each[Item](items: Sequence[Item], keys: Sequence[Hashable]) -> list[Item]:
     """Return the first item for each distinct key, in order. `keys[i]` belongs to `items[i]`."""
     first: dict[Hashable, Item] = {}
     for item, key in zip(items, keys, strict=True):

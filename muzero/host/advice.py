@@ -1,12 +1,9 @@
 """Lets an error carry the setting that solves it, for the code that reports the error."""
 
-from typing import TypeVar
-
-_Error = TypeVar("_Error", bound=BaseException)
 _ATTRIBUTE = "new_run_setting"
 
 
-def with_advice(error: _Error, setting: str | None) -> _Error:
+def with_advice[Error: BaseException](error: Error, setting: str | None) -> Error:
     """Returns `error`, marked with a setting that solves it, but that only a new run can take.
 
     The error keeps its type, and the mark survives pickling.

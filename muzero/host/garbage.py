@@ -2,6 +2,7 @@
 
 import atexit
 import gc
+import sys
 from functools import cache
 
 _MIDDLE_PER_FULL = 100  # generation-1 collections per full collection; Python's default is 10
@@ -17,4 +18,10 @@ def spare_collections() -> None:
     """
     young, middle, _ = gc.get_threshold()
     gc.set_threshold(young, middle, _MIDDLE_PER_FULL)
-    atexit.register(gc.freeze)
+    atexit.register(_skip_last_collection)
+
+
+def _skip_last_collection() -> None:
+    # Triton, which comes with CUDA builds of PyTorch, would print its uncollected objects as leaks.
+    if "triton" not in sys.modules:
+        gc.freeze()

@@ -37,8 +37,8 @@ def raise_if_interrupted() -> None:
 def plain_interrupt() -> Iterator[None]:
     """Raises KeyboardInterrupt in place of an exception that Ctrl-C has caused.
 
-    C++ extension modules wrap it in an ImportError while they load, and Python 3.11 wraps it in a
-    RuntimeError while it creates a dataclass. OmegaConf fails while it cleans up after it.
+    C++ extension modules wrap it in an ImportError while they load. OmegaConf fails while it cleans
+    up after it.
     """
     try:
         yield

@@ -46,7 +46,7 @@ def _reap(mark: str) -> None:
 def _has_mark(process: psutil.Process, mark: str) -> bool:
     try:
         return process.uids().real == os.getuid() and process.environ().get(_VARIABLE) == mark
-    except (psutil.Error, OSError):
+    except psutil.Error, OSError:
         return False
 
 

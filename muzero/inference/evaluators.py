@@ -54,7 +54,7 @@ class ModuleEvaluator:
         self._unfolded = plain if folds else None
         self._network = (folded(plain) if folds else plain).to(device=device, dtype=dtype)
         if self._is_image:
-            self._network = self._network.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+            self._network = self._network.to(memory_format=torch.channels_last)
 
     def load(self, state: Mapping[str, Tensor]) -> None:
         """Load a state dict in place, so that captured CUDA graphs stay valid."""

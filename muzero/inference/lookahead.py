@@ -101,7 +101,7 @@ class Lookahead:
         counts = np.clip(num_simulations // moves.counts, 1, self.most_draws).tolist()
         keys = rng.integers(2**62, size=len(legal)).tolist()
         root, positions = self.expander.roots(observation, states)
-        draws = list(map(Draws, counts, keys))
+        draws = list(map(Draws, counts, keys, strict=True))
         results = self.expander.expand(positions, moves.lists(), draws, is_last=True)
         qvalues = moves.padded(results.qvalues(), 0.0)
 

@@ -191,7 +191,10 @@ def _unrolled(network: MuZeroNetwork, observation: Tensor, action: Tensor) -> Ou
     unrolled = network.unroll(observation, action)
     if isinstance(network, CategoricalNetwork):
         unrolled = _with_searched_steps(network, unrolled, action)
-    rewards = (edge[0] for edge in map(network.edge, unrolled.latents, unrolled.reward_logits))
+    rewards = (
+        edge[0]
+        for edge in map(network.edge, unrolled.latents, unrolled.reward_logits, strict=False)
+    )
     outputs = {
         "policies": unrolled.policy_logits,
         "values": network.value_support.decode(unrolled.value_logits),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cache
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from muzero.layouts.base import BaseLayout, GameLayout, Layout, TrackedLayout
 from muzero.layouts.custom import CustomLayout
@@ -14,15 +14,13 @@ if TYPE_CHECKING:
     from muzero.config.environments import EnvConfig
     from muzero.config.networks import NetworkConfig
 
-LayoutClass = TypeVar("LayoutClass", bound=type[BaseLayout])
-Kind = TypeVar("Kind", bound=BaseLayout)
 
 BUILT_IN = ("board", "counts", "grid", "table", "sprites")
 """In the order in which they are tried."""
 _LAYOUTS: dict[str, type[BaseLayout]] = {}
 
 
-def register_layout(layout: LayoutClass) -> LayoutClass:
+def register_layout[LayoutClass: type[BaseLayout]](layout: LayoutClass) -> LayoutClass:
     """A class decorator that makes new runs try a layout, before the built-in ones.
 
     Raises:
@@ -46,14 +44,14 @@ def built_in_layouts() -> tuple[type[BaseLayout], ...]:
     return tuple(_LAYOUTS[name] for name in BUILT_IN)
 
 
-def all_layouts(kind: type[Kind]) -> dict[str, type[Kind]]:
+def all_layouts[Kind: BaseLayout](kind: type[Kind]) -> dict[str, type[Kind]]:
     """Returns the layouts of a kind by name, in the order in which they are tried."""
     users = [layout for name, layout in _LAYOUTS.items() if name not in BUILT_IN]
     ordered = (*users, *built_in_layouts())
     return {each.name: each for each in ordered if issubclass(each, kind)}
 
 
-def network_layout(network: NetworkConfig, kind: type[Kind]) -> type[Kind] | None:
+def network_layout[Kind: BaseLayout](network: NetworkConfig, kind: type[Kind]) -> type[Kind] | None:
     """Returns the layout of a kind whose network is selected; `CustomLayout` for any user's."""
     layouts = [each for each in (*built_in_layouts(), CustomLayout) if issubclass(each, kind)]
     return next((each for each in layouts if each.has_network(network)), None)

@@ -107,7 +107,7 @@ class Learner(TrainingStep):
         if len(network.latent_shape) == 3:
             # Channels-last convolutions are a sixth faster on a CPU, and bfloat16 on CUDA needs
             # that format.
-            network.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+            network.to(memory_format=torch.channels_last)
         requires = requirements(network, config)
         average = WeightAverage(network, config.average_decay) if config.average_decay else None
         target = delayed = None

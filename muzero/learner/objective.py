@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Mapping
 from functools import reduce
 from operator import add
-from typing import Any, ClassVar, Generic, NamedTuple, TypeVar
+from typing import Any, ClassVar, NamedTuple
 
 import torch
 from torch import Tensor, nn
@@ -18,9 +18,6 @@ from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part, masked_mean, step_weights
 from muzero.learner.losses.optional import OptionalLoss
 from muzero.replay.batch import Batch
-
-Outputs = TypeVar("Outputs", bound=tuple[Any, ...])
-"""The result of an unroll: a `NamedTuple` of tensors. Auxiliary losses read its `latents`."""
 
 
 class Loss(NamedTuple):
@@ -36,8 +33,11 @@ class Loss(NamedTuple):
     """Scalars that auxiliary losses report."""
 
 
-class Objective(ABC, Generic[Outputs]):
+class Objective[Outputs: tuple[Any, ...]](ABC):
     """Turns a batch into a loss, replay priorities and metrics, for one family of models.
+
+    `Outputs` is the result of an unroll: a `NamedTuple` of tensors. Auxiliary losses read its
+    `latents`.
 
     A subclass defines `weights`, `unroll`, `terms` and `priorities`, and has an entry in
     `OBJECTIVES`. A learner step calls `draw`, `prepare` and `loss`, and after the backward pass
@@ -152,10 +152,10 @@ class Objective(ABC, Generic[Outputs]):
         means = {f"{name}_loss": masked_mean(p.each, p.mask) for name, p in loss.parts.items()}
         return means | loss.metrics
 
-    def finish_step(self) -> None:
+    def finish_step(self) -> None:  # noqa: B027 (optional hook)
         """Adjusts the weights after the optimizer step. A GPU also calls it for a skipped step."""
 
-    def warn(self, metrics: Mapping[str, float]) -> None:
+    def warn(self, metrics: Mapping[str, float]) -> None:  # noqa: B027 (optional hook)
         """Logs the problems that the values of `metrics` show."""
 
     def undecayed_parameters(self) -> Collection[nn.Parameter]:

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any, ClassVar, Protocol, Self, TypeVar
+from typing import Any, ClassVar, Protocol, Self
 
 import numpy as np
 import numpy.typing as npt
@@ -120,7 +120,6 @@ _REDUCTIONS: tuple[type[Mean | Maximum | Last | Total | Rate], ...] = (
     Total,
     Rate,
 )
-_R = TypeVar("_R", Mean, Maximum, Last, Total, Rate)
 
 
 class MetricsLogger:
@@ -259,7 +258,7 @@ class MetricsLogger:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _get(self, name: str, kind: type[_R]) -> _R:
+    def _get[R: (Mean, Maximum, Last, Total, Rate)](self, name: str, kind: type[R]) -> R:
         reduction = self._reductions.get(name)
         if reduction is None:
             reduction = self._reductions[name] = kind()

@@ -55,7 +55,7 @@ def migrate_interface(
             entries = _from_version_0(entries, has_seats=env["seats"])
         if patch_channels:
             entries["layout"]["sprites"]["patch_channels"] = patch_channels
-    except (ValueError, TypeError, AttributeError, KeyError):
+    except ValueError, TypeError, AttributeError, KeyError:
         return text  # whatever reads a damaged description reports it, with the remedy
     # Nothing tested its copies for hidden information.
     if version == 0 and has_rules and env["kind"] == "gym":

@@ -155,6 +155,6 @@ def _best_step(checkpoints: Path) -> int:
     """Returns the step that is marked as the best, or -1. The run itself reports a damaged mark."""
     try:
         step = int(json.loads((checkpoints / "BEST.json").read_bytes())["step"])
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         return -1
     return step if (checkpoints / f"step_{step:08d}").is_dir() else -1

@@ -65,5 +65,5 @@ def _has_image_part(env: Mapping[str, Any]) -> bool:
     try:
         parts = json.loads(env["interface"])["spec"]["observation_parts"]
         return env["structured_observations"] and any(len(part[1]) == 3 for part in parts)
-    except (ValueError, TypeError, LookupError):  # it has no parts, or its reader reports damage
+    except ValueError, TypeError, LookupError:  # it has no parts, or its reader reports damage
         return False

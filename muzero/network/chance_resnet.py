@@ -65,5 +65,5 @@ class StochasticResNet(ResNetFunctions, StochasticNetwork):
 
 def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> StochasticResNet:
     """Builds the network from its settings."""
-    options = resnet_options(config, spec) | supports
+    options: dict[str, Any] = resnet_options(config, spec) | supports
     return StochasticResNet(spec, num_chance_codes=config.num_chance_codes, **options)

@@ -111,7 +111,7 @@ class EfficientZeroNetwork(EfficientZeroLayers, ValuePrefixResNet):
 
 def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> ResNetNetwork:
     """Builds the network from its settings."""
-    options = resnet_options(config, spec) | supports
+    options: dict[str, Any] = resnet_options(config, spec) | supports
     options["is_original"] = config.layers == "efficientzero"
     if config.value_prefix_size == 0:
         return EfficientZeroLayers(spec, **options)

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import Any
 
 import torch
 from torch import Tensor, nn
@@ -95,5 +96,5 @@ def _checked(features: Tensor, observation: Tensor, num_features: int) -> Tensor
 def build(config: MLPConfig, spec: NetworkSpec, **supports: Support) -> EncoderNetwork:
     """Builds the network with the built-in encoder of parts or of memory."""
     encoder = make_parts_encoder(config, spec)
-    options = mlp_options(config) | supports
+    options: dict[str, Any] = mlp_options(config) | supports
     return EncoderNetwork(spec, encoder=encoder, num_features=encoder.num_features, **options)

@@ -2,23 +2,19 @@
 
 from collections.abc import Mapping
 from copy import copy, deepcopy
-from typing import TypeVar
 
 import torch
 from torch import Tensor, nn
 
 from muzero.network.base import MuZeroNetwork
 
-_Network = TypeVar("_Network", bound=MuZeroNetwork)
-_Module = TypeVar("_Module", bound=nn.Module)
 
-
-def unfolded(network: _Network) -> _Network:
+def unfolded[Network: MuZeroNetwork](network: Network) -> Network:
     """Returns a frozen CPU copy that still loads training state dicts."""
     return deepcopy(network).eval().requires_grad_(False).to("cpu")
 
 
-def folded(network: _Network) -> _Network:
+def folded[Network: MuZeroNetwork](network: Network) -> Network:
     """Returns a copy for searches, after `prepare_inference`."""
     clone = deepcopy(network)
     clone.prepare_inference()
@@ -31,7 +27,7 @@ def load_folded(network: MuZeroNetwork, source: MuZeroNetwork, state: Mapping[st
 
 
 @torch.no_grad()
-def fold_state(source: _Network, state: Mapping[str, Tensor]) -> _Network:
+def fold_state[Network: MuZeroNetwork](source: Network, state: Mapping[str, Tensor]) -> Network:
     """Returns a folded network with the weights of `state`, valid until the next call.
 
     The result shares its tensors with `source`, which serves as scratch space: folding may
@@ -50,7 +46,7 @@ def copy_weights(network: MuZeroNetwork, source: MuZeroNetwork) -> None:
         old.copy_(new)
 
 
-def _copy_modules(module: _Module) -> _Module:
+def _copy_modules[Module: nn.Module](module: Module) -> Module:
     """Copies a tree of modules without copying its tensors."""
     clone = copy(module)
     vars(clone).update(

@@ -13,12 +13,10 @@ place. So most modules need no code. There are two exceptions:
 """
 
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import torch
 from torch import Tensor, nn
-
-_Layer = TypeVar("_Layer", bound=nn.Module)
 
 
 class GrowthError(ValueError):
@@ -37,9 +35,9 @@ class Units(NamedTuple):
     """A factor that the module applies to these outputs, if it depends on their number."""
 
 
-def declare_units(
-    layer: _Layer, *, inputs: Sequence[int | Units] = (), outputs: Sequence[int | Units] = ()
-) -> _Layer:
+def declare_units[Layer: nn.Module](
+    layer: Layer, *, inputs: Sequence[int | Units] = (), outputs: Sequence[int | Units] = ()
+) -> Layer:
     """Records the parts that a layer's inputs or outputs consist of, and returns the layer.
 
     Example:

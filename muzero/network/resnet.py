@@ -178,4 +178,5 @@ def resnet_options(config: ResNetConfig, spec: NetworkSpec) -> dict[str, Any]:
 
 def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> ResNetNetwork:
     """Builds the network from its settings."""
-    return ResNetNetwork(spec, **resnet_options(config, spec) | supports)
+    options: dict[str, Any] = resnet_options(config, spec) | supports
+    return ResNetNetwork(spec, **options)

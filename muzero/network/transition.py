@@ -4,12 +4,10 @@ Shapes: `B` batch size, `*S` state shape.
 """
 
 from collections.abc import Iterator
-from typing import NamedTuple, Protocol, TypeVar
+from typing import NamedTuple, Protocol
 
 from torch import Tensor, nn
 
-Prediction = TypeVar("Prediction")
-"""The raw outputs of a transition: a tensor, or a `NamedTuple` of them."""
 TRANSITION_LOSSES = ("next_frame", "reward", "frame_end")
 """The names that the losses of a layout's transition may have."""
 EXACT = 0.1
@@ -29,8 +27,11 @@ class Outcome(NamedTuple):
     """`[B]` (bool) whether the same player moves again."""
 
 
-class Transition(Protocol[Prediction]):
-    """A module that predicts the result of an action, and knows how to be trained."""
+class Transition[Prediction](Protocol):
+    """A module that predicts the result of an action, and knows how to be trained.
+
+    `Prediction` is the type of its raw outputs: a tensor, or a `NamedTuple` of them.
+    """
 
     def __call__(self, state: Tensor, player: Tensor | None, action: Tensor) -> Prediction:
         """Predicts the result of the actions of the players `[B]`, who are None if there is one."""

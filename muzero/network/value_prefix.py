@@ -149,7 +149,7 @@ class ValuePrefixResNet(ResNetNetwork):
 
 def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> ValuePrefixResNet:
     """Builds the network from its settings."""
-    options = resnet_options(config, spec) | supports
+    options: dict[str, Any] = resnet_options(config, spec) | supports
     return ValuePrefixResNet(
         spec, num_units=config.value_prefix_size, interval=config.value_prefix_steps, **options
     )

@@ -160,7 +160,15 @@ class Planner:
 
     def _moves(self, path: Path) -> list[Move]:
         values = path.values + self.model.idle_value
-        return list(map(Move, map(state_key, path.states), path.actions.tolist(), values.tolist()))
+        return list(
+            map(
+                Move,
+                map(state_key, path.states),
+                path.actions.tolist(),
+                values.tolist(),
+                strict=False,
+            )
+        )
 
     def _budget(self, plan: Plan) -> int:
         earned = self.num_simulations + self._per_move * plan.num_moves

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import wraps
 from pathlib import Path
-from typing import Any, Concatenate, NamedTuple, ParamSpec, Protocol, TypeVar
+from typing import Any, Concatenate, NamedTuple, Protocol
 
 import numpy as np
 import numpy.typing as npt
@@ -42,9 +42,6 @@ from muzero.runtime.players import acting_weights, agent_player, giving_up_copie
 
 MAX_UNROLL = 16
 """Maximum number of moves that `Analyst.unroll` follows."""
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class AgentInput(NamedTuple):
@@ -111,7 +108,7 @@ def is_playable(builder: Builder) -> bool:
     return isinstance(env, OpenSpielConfig) or why_no_matches(env, builder.spec) is None
 
 
-def _with_fallback(
+def _with_fallback[**P, T](
     method: Callable[Concatenate["Analyst", P], T],
 ) -> Callable[Concatenate["Analyst", P], T]:
     """Repeats a request with the learned model if a copy of the game fails in it."""

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple, Self, TypeVar
+from typing import NamedTuple, Self
 
 from muzero.config.checks.single import settings
 from muzero.config.schema import Config
@@ -19,7 +19,6 @@ _CHANGED = re.compile(r"[:,] ([a-z_]+\.[a-z_]+): ")
 _INIT_FROM = re.compile(r"muzero-train .*\binit_from=(?!null\b)(\S+)")
 _MOST_LISTED = 6
 _MOST_IN_A_NAME = 3
-Value = TypeVar("Value")
 
 
 class ComparedRun(NamedTuple):
@@ -52,7 +51,7 @@ class Arm(NamedTuple):
     conditions: list[dict[str, str]]
     """For each run, all that can affect its learning apart from the seed."""
 
-    def by_seed(self, values: Mapping[Path, Value]) -> list[list[Value]]:
+    def by_seed[Value](self, values: Mapping[Path, Value]) -> list[list[Value]]:
         """Groups the values of its runs. Runs of one seed are not independent, and count once."""
         seeds: dict[int, list[Value]] = {}
         for run in self.runs:

@@ -70,7 +70,8 @@ def chart(
     x_axis = _Axis.of(
         min(0.0, *(line.x.min() for _, line in drawn)), max(line.x.max() for _, line in drawn)
     )
-    low, high = min(end.min() for end in ends), max(end.max() for end in ends)
+    low = float(min(end.min() for end in ends))
+    high = float(max(end.max() for end in ends))
     if y_range is not None:
         low, high = min(low, y_range[0]), max(high, y_range[1])
     y_axis = _Axis.of(low, high, margin=0.0 if y_range else 0.05)

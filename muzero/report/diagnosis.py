@@ -173,7 +173,10 @@ class Diagnosis:
         blocks = [f"Model of learner step {self.step:,}"]
         for title, (header, rows) in self.tables().items():
             widths = [max(map(len, column)) for column in zip(header, *rows, strict=True)]
-            lines = ("  ".join(map(str.ljust, row, widths)).rstrip() for row in (header, *rows))
+            lines = (
+                "  ".join(map(str.ljust, row, widths, strict=True)).rstrip()
+                for row in (header, *rows)
+            )
             blocks.append("\n  ".join([title, *lines]))
         return "\n\n".join([*blocks, *self.notes, "\n  ".join(["Verdict", *self.verdict])])
 
@@ -184,7 +187,7 @@ def diagnosis_html(run_dir: Path) -> str:
         return ""
     try:
         diagnosis = Diagnosis.load(run_dir)
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         # A damaged file must not stop a training run from writing its report.
         command = command_line("muzero-inspect", run=run_dir, show="model")
         return f"<p>{DIAGNOSIS_FILE} cannot be read. Run {escape(command)} again.</p>"

@@ -65,6 +65,6 @@ def _read(path: Path) -> dict[str, Any] | None:
     """Read another run's JSON file. Return None if it is missing or damaged."""
     try:
         content = json.loads(path.read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return content if isinstance(content, dict) else None

@@ -4,7 +4,7 @@ Shapes: `n` ratings, of which the first is that of the initial weights.
 """
 
 from collections.abc import Sequence
-from typing import NamedTuple, Self, TypeVar
+from typing import NamedTuple, Self
 
 import numpy as np
 
@@ -15,10 +15,9 @@ from muzero.report.trend import Trend, Z, halfway
 NUM_KEPT = 3
 """The opponents are the first and the last of this many. Playing the best so far would inflate the
 ratings, because luck is part of why it is the best."""
-Item = TypeVar("Item")
 
 
-def opponents_among(earlier: Sequence[Item]) -> list[Item]:
+def opponents_among[Item](earlier: Sequence[Item]) -> list[Item]:
     """Returns those of the rated weights, oldest first, that the next ones play."""
     kept = list(earlier[-NUM_KEPT:])
     return kept[:-1][:1] + kept[-1:]

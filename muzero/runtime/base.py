@@ -110,7 +110,7 @@ class Runtime(ABC):
             self._progress = progress
             try:
                 self._loop(progress, stop)
-            except (Exception, SystemExit):  # custom code may call `sys.exit`
+            except Exception, SystemExit:  # custom code may call `sys.exit`
                 self._rescue()
                 raise
         self.has_ended_stage &= not stop.has_signal

@@ -179,14 +179,14 @@ def read_scores(path: Path) -> Scores | None:
         return {
             str(name): (float(games), float(points)) for name, (games, points) in scores.items()
         }
-    except (OSError, ValueError, AttributeError, TypeError):
+    except OSError, ValueError, AttributeError, TypeError:
         return None
 
 
 def _read_card(path: Path) -> Card | None:
     try:
         return Card(**json.loads(path.read_bytes()))
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return None
 
 

@@ -25,9 +25,9 @@ def exported_step(folder: Path) -> int | None:
     """
     try:
         step = json.loads((folder / RECORD).read_bytes())["step"]
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         step = None
     if type(step) is not int:
         raise ValueError(f"{folder / RECORD} names no learner step; export the agent again")

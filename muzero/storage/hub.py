@@ -165,7 +165,7 @@ def _verify(folder: Path) -> None:
 def _is_intact(folder: Path) -> bool:
     try:
         _verify(folder)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return (folder / _CONFIG).is_file()
 

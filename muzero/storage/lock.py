@@ -146,7 +146,7 @@ class RunLock:
         # Reopen the file, because only then does a network file system query its server.
         try:
             holder = json.loads(self._path.read_bytes())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
         return holder if isinstance(holder, dict) else None
 

@@ -118,7 +118,7 @@ def _git(folder: Path, *arguments: str) -> bytes | None:
             timeout=_GIT_SECONDS,
             check=True,
         ).stdout
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
 
 

@@ -84,7 +84,7 @@ def _smaller_network(builder: Builder, source: Config | None) -> tuple[Builder, 
     if source is None or not ours.reads_layout or source.network.kind != ours.kind:
         return builder, None
     sizes: dict[str, Any] = {
-        name: list(map(min, size, ours.widths[name]))
+        name: list(map(min, size, ours.widths[name], strict=False))
         if isinstance(size, list)
         else min(size, ours.widths[name])
         for name, size in source.network.widths.items()

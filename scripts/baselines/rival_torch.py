@@ -22,7 +22,7 @@ class PlainLearner:
     """Trains a copy of a network."""
 
     def __init__(self, network: MuZeroNetwork, config: LearnerConfig) -> None:
-        self.network = deepcopy(network).to(memory_format=torch.contiguous_format).train()  # type: ignore[call-overload]
+        self.network = deepcopy(network).to(memory_format=torch.contiguous_format).train()
         self._config = config
         self._optimizer = torch.optim.Adam(
             self.network.parameters(), config.learning_rate, weight_decay=config.weight_decay

@@ -5,9 +5,9 @@ import gzip
 import lzma
 import struct
 import tracemalloc
+from compression import zstd
 
 import pytest
-import zstandard
 
 from muzero.data.accounting import Cause, Change
 from muzero.data.text import read_chunks
@@ -27,7 +27,7 @@ ABANDONED = '[Result "1-0"]\n[Termination "Abandoned"]\n\n 1-0\n\n'
 
 def parallel_zstd(data):
     """Several frames, each after a skippable one, as pzstd writes them."""
-    frames = [zstandard.compress(data[at : at + 100]) for at in range(0, len(data), 100)]
+    frames = [zstd.compress(data[at : at + 100]) for at in range(0, len(data), 100)]
     return b"".join(struct.pack("<III", 0x184D2A50, 4, len(each)) + each for each in frames)
 
 
@@ -43,15 +43,16 @@ def test_directory_of_compressed_archives_is_read_without_abandoned_games(tmp_pa
 
 @pytest.mark.parametrize("suffix", FORMATS)
 def test_truncated_or_damaged_archive_is_an_error(tmp_path, suffix):
-    for content in (FORMATS[suffix](GAME.encode())[:-5], GAME.encode()):
+    truncated = FORMATS[suffix](GAME.encode())[:-5]
+    for content, cause in ((truncated, "it is truncated"), (GAME.encode(), "(?!it is truncated)")):
         (path := tmp_path / f"a.pgn.{suffix}").write_bytes(content)
-        with pytest.raises(ValueError, match="cannot be read"):
+        with pytest.raises(ValueError, match=f"cannot be read: {cause}"):
             list(read_chunks(path))
 
 
 def test_archive_is_streamed(tmp_path):
     text = "".join(f'[Round "{number**3}"]\n{GAME}' for number in range(100_000)).encode()
-    (path := tmp_path / "a.pgn.zst").write_bytes(zstandard.compress(text))
+    (path := tmp_path / "a.pgn.zst").write_bytes(zstd.compress(text))
     tracemalloc.start()
     try:
         assert sum(map(len, read_chunks(path))) == len(text)

@@ -293,7 +293,6 @@ def test_option_name_may_be_a_number() -> None:
 
 
 def test_ctrl_c_during_class_creation_is_not_a_runtime_error() -> None:
-    """Python 3.11 wraps an exception in `__set_name__`, as in dataclasses, in a RuntimeError."""
     code = """
 import os, signal
 from muzero.cli.command import reporting_errors

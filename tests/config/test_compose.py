@@ -204,7 +204,7 @@ def test_custom_config_directory_extends_the_builtin_one(tmp_path: Path) -> None
     experiment.write_text(
         "# @package _global_\ndefaults:\n  - tictactoe\nlearner:\n  num_steps: 7\n"
     )
-    with initialize_config_dir(config_dir(), version_base="1.3"):
+    with initialize_config_dir(config_dir()):
         composed = hydra_compose(
             "config", overrides=[f"hydra.searchpath=[file://{tmp_path}]", "experiment=mine"]
         )
@@ -221,6 +221,6 @@ def test_yaml_files_quote_ambiguous_scalars() -> None:
 
 def test_composing_leaves_a_running_hydra_initialized() -> None:
     _compose_choices.cache_clear()
-    with hydra.initialize_config_dir(version_base="1.3", config_dir=config_dir()):
+    with hydra.initialize_config_dir(config_dir=config_dir()):
         compose(["experiment=cartpole"])
         assert hydra.compose("config", ["seed=7"]).seed == 7

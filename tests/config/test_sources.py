@@ -28,7 +28,7 @@ def composed(folder, content):
     (folder / "experiment").mkdir()
     (folder / "experiment" / "mine.yaml").write_bytes(content)
     (folder / "root.yaml").write_text("learner: {num_steps: 1}\n")
-    with recipe_sources(), hydra.initialize_config_dir(version_base="1.3", config_dir=str(folder)):
+    with recipe_sources(), hydra.initialize_config_dir(config_dir=str(folder)):
         return hydra.compose("root", overrides=["+experiment=mine"])
 
 
@@ -66,10 +66,10 @@ def test_optuna_maximizes_the_objective():
     installed = dict(sweepers)
     # The plugin's default.
     node = {"_target_": "optuna", "direction": "minimize", "n_trials": 20}
-    ConfigStore.instance().store(group="hydra/sweeper", name="optuna", node=node)
+    ConfigStore.instance().store(group="hydra/sweeper", name="optuna", node=node, replace=True)
     try:
         register()
-        with hydra.initialize_config_dir(version_base="1.3", config_dir=config_dir()):
+        with hydra.initialize_config_dir(config_dir=config_dir()):
             chosen = ["hydra/sweeper=optuna"]
             read = hydra.compose("config", overrides=chosen, return_hydra_config=True).hydra.sweeper
             chosen.append("hydra.sweeper.direction=minimize")

@@ -109,7 +109,8 @@ def test_a_missing_simulator_names_its_extra(monkeypatch, package, extra):
         make_env(GymConfig(id="LunarLander-v3", name="x"), 1)
 
 
-def test_a_missing_control_suite_names_its_extra(monkeypatch):
-    monkeypatch.setattr("importlib.util.find_spec", lambda name: None)
-    with pytest.raises(ValueError, match=r'pip install "\.\[dmcontrol\]"'):
+@pytest.mark.parametrize("missing", ["shimmy", "dm_control"])
+def test_a_missing_control_suite_names_its_extra(monkeypatch, missing):
+    monkeypatch.setattr("importlib.util.find_spec", lambda name: None if name == missing else name)
+    with pytest.raises(ValueError, match=r'pip install "\.\[dmcontrol\]".*--no-deps dm-control'):
         make_env(GymConfig(id="shimmy:dm_control/walker-walk-v0", name="x"), 1)

@@ -10,11 +10,11 @@ from tests.learner.small import CASES, learner_of
 def test_torch_backend_gives_the_same_gradients_without_kernels(
     make_batch, monkeypatch, config, spec
 ):
-    used, apply = [], torch.autograd.Function.apply.__func__
+    used, apply = [], vars(torch.autograd.Function)["apply"]
 
     def recording(function, *arguments):
         used.append(function.__name__)
-        return apply(function, *arguments)
+        return apply.__get__(None, function)(*arguments)
 
     monkeypatch.setattr(torch.autograd.Function, "apply", classmethod(recording))
     plain, _ = learner_of(config, spec, backend="torch").gradients(make_batch(spec))

@@ -103,7 +103,7 @@ def test_pipelined_search_with_chance_matches_single_search(kind):
     halves = [dataclasses.replace(model) for _ in range(2)]
     for half, rows in zip(halves, (range(4), range(4, 7)), strict=True):
         half.root(rows, 31)
-    drivers = tuple(map(AlternatingModel, halves, pair.halves))
+    drivers = tuple(map(AlternatingModel, halves, pair.halves, strict=True))
     root = model.outputs(np.arange(7))
     output = run_pipelined(pair.halves, drivers, root, np.ones((7, 4), bool))
     np.testing.assert_array_equal(output.visits, expected.visits)

@@ -205,6 +205,6 @@ def test_excess_connections_are_dropped_and_server_recovers(client):
         try:
             assert client.get("/api/state")["turn"] == "person"
             return
-        except (http.client.RemoteDisconnected, ConnectionError):
+        except http.client.RemoteDisconnected, ConnectionError:
             threading.Event().wait(0.01)
     pytest.fail("the server stopped responding")

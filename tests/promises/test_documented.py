@@ -18,7 +18,7 @@ def released(kind: str) -> set[str]:
 def exists(name: str) -> bool:
     try:
         pkgutil.resolve_name(name)
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return False
     return True
 

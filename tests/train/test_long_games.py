@@ -47,7 +47,7 @@ def test_last_move_in_the_tree_equals_the_one_that_two_frames_show(command):
     seen, _, following, stays = random_moves(command, 40)
     (position, player), real = network.observe(seen), network.observe(following)
     outcome = Outcome(network.hand_over(real[0], (~stays).long()), stays=stays)
-    assert all(map(torch.equal, network.after(position, outcome, player), real))
+    assert all(map(torch.equal, network.after(position, outcome, player), real, strict=True))
     changed, repeats = real[0][..., -2].sum(1), real[0][:, 0, -1]
     assert set(changed.tolist()) == ({1} if command == AMAZONS else {2, 3})
     assert torch.equal(repeats > 0, stays) and stays.any()

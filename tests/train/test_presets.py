@@ -12,7 +12,7 @@ from tests.train.commands import adapted
 
 ADAPTERS = ("atari", "envpool", "gym", "open_spiel", "minatar", "pettingzoo")
 EXTRAS = {
-    "dm_control": "shimmy",
+    "dm_control": "dm_control",
     "half_cheetah": "mujoco",
     **dict.fromkeys(("bipedalwalker", "lunarlander", "lunarlander_continuous"), "Box2D"),
 }

@@ -6,11 +6,11 @@ runs:
   steps:
     - uses: actions/setup-python@v6
       with:
-        python-version: "3.12" # the newest that the extra dmcontrol supports
+        python-version-file: .python-version
     # .ci/run installs these only as root.
-    - name: Install the game engines
+    - name: Install the game engines, and SWIG for Box2D
       shell: bash
-      run: sudo apt-get update && sudo apt-get install -y --no-install-recommends gnugo grhino gnubg
+      run: sudo apt-get update && sudo apt-get install -y --no-install-recommends gnugo grhino gnubg stockfish swig
     # The audit of Ray's connections runs in a network namespace.
     - name: Allow unprivileged user namespaces
       shell: bash

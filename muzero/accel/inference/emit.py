@@ -6,7 +6,7 @@ The vector helpers are in `muzero.accel.training.vectors`.
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -18,10 +18,8 @@ from muzero.accel.training import kernels as network_kernels
 from muzero.accel.training import vectors
 from muzero.accel.training.vectors import FLOAT, INT16, INT32, Value, load, number, splat, store
 
-_F = TypeVar("_F", bound=Callable[..., Any])
 
-
-def kernel(function: _F) -> _F:
+def kernel[F: Callable[..., Any]](function: F) -> F:
     """Compile a function that Python calls, using `mcts.jit.compile_kernel`."""
     return jit.compile_kernel(function, sources_digest())
 

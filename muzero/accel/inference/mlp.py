@@ -6,7 +6,7 @@ the GIL.
 """
 
 from collections.abc import Callable, Mapping
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import torch
 from torch import Tensor
@@ -17,10 +17,8 @@ from muzero.accel.interface import Answer, Rows, RowsOfActions, read_answer
 from muzero.network.folding import folded, load_folded, unfolded
 from muzero.network.mlp import MLPFunctions, MLPNetwork
 
-_Network = TypeVar("_Network", bound=MLPFunctions)
 
-
-class FusedFunctions(Generic[_Network]):
+class FusedFunctions[Network: MLPFunctions]:
     """Base of the MLP evaluators: holds a copy of the network and compiles the root inference.
 
     Args:
@@ -32,7 +30,7 @@ class FusedFunctions(Generic[_Network]):
     num_spare_rows = 0
 
     def __init__(
-        self, network: _Network, *, batch_size: int, bfloat16: bool, num_threads: int = 1
+        self, network: Network, *, batch_size: int, bfloat16: bool, num_threads: int = 1
     ) -> None:
         self.memory_shape = network.latent_shape
         self.memory_dtype = torch.float32

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
-from llvmlite import binding, ir
+from llvmlite import ir
 from numba import types
 from numba.core import cgutils
 
@@ -162,8 +162,6 @@ def _multiply_add(builder: Any, words: Any, others: Any, total: Any) -> Any:
         name = f"llvm.fmuladd.v{LANES}f32"
         return call(builder, name, total.type, words, others, total)
     pairs = ir.VectorType(BFLOAT16, 2 * LANES)
-    if binding.llvm_version_info[0] < 16:  # as in numba 0.61, where each pair is one integer
-        pairs = ir.VectorType(INT32, LANES)
     words, others = (builder.bitcast(each, pairs) for each in (words, others))
     name = f"llvm.x86.avx512bf16.dpbf16ps.{32 * LANES}"
     return call(builder, name, total.type, total, words, others)

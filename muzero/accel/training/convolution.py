@@ -98,7 +98,7 @@ def _boards(x: Tensor) -> Array:
 @cache
 def bases_for(height: int, width: int) -> tuple[Basis, Basis, Basis]:
     """Return the transforms of the input, the kernel and the output."""
-    of_input, of_kernel, of_output = map(Basis, _line(height), _line(width))
+    of_input, of_kernel, of_output = map(Basis, _line(height), _line(width), strict=True)
     return of_input, of_kernel, of_output
 
 

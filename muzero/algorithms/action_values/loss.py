@@ -13,7 +13,7 @@ encoded action, `M` real transitions from which the model learns, `P` those on w
 """
 
 from collections.abc import Mapping
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy.typing as npt
 import torch
@@ -31,8 +31,6 @@ from muzero.learner.losses.cross_entropy import Part
 from muzero.learner.objective import Loss, Objective
 from muzero.network.row_actions import entropy
 from muzero.network.transition import Outcome
-
-_Steps = TypeVar("_Steps", Tensor, npt.NDArray[Any])
 
 ROLLOUT_LENGTH = 5
 """Mean length of an imagined rollout, unless the model ends it."""
@@ -416,7 +414,7 @@ def draw_numbers(
     return numbers
 
 
-def probes(modelled: _Steps) -> _Steps:
+def probes[Steps: (Tensor, npt.NDArray[Any])](modelled: Steps) -> Steps:
     """Returns `P` evenly spaced entries of `[M, ...]`."""
     return modelled[:: max(len(modelled) // NUM_PROBES, 1)]
 

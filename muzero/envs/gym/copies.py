@@ -191,7 +191,7 @@ def _digest(state: Any, names: dict[int, int]) -> bytes | None:
     file = io.BytesIO()
     try:
         _StatePickler(file, names).dump(state)
-    except (pickle.PicklingError, AttributeError, TypeError):
+    except pickle.PicklingError, AttributeError, TypeError:
         return None
     return hashlib.blake2b(file.getvalue(), digest_size=16).digest()
 
@@ -200,7 +200,7 @@ def _copied(state: Any) -> Any:
     """Returns a deep copy, through pickle if possible, which is several times faster."""
     try:
         return pickle.loads(pickle.dumps(state, pickle.HIGHEST_PROTOCOL))
-    except (pickle.PicklingError, AttributeError, TypeError):  # such as a local class
+    except pickle.PicklingError, AttributeError, TypeError:  # such as a local class
         return deepcopy(state)
 
 

@@ -29,7 +29,12 @@ from muzero.envs.user_modules import import_user_module
 from muzero.envs.whole_games import whole_games
 from muzero.host.extras import install_extra
 
-_EXTRAS = {"shimmy": "dmcontrol", "minatar": "minatar", "pettingzoo": "pettingzoo"}
+_EXTRAS = {
+    "shimmy": "dmcontrol",
+    "dm_control": "dmcontrol",
+    "minatar": "minatar",
+    "pettingzoo": "pettingzoo",
+}
 """The extra that installs each optional package."""
 _NO_RENDER_MODES = r".*The environment creator metadata doesn't include `render_modes`"
 
@@ -111,12 +116,11 @@ def prepare_rendering() -> None:
 def import_id(config: GymConfig) -> None:
     """Imports what registers `env.id`; raises ValueError if that fails."""
     receive_registration(config)
-    module, _, _ = config.id.rpartition(":")
-    package = module.partition(".")[0]
-    if package in _EXTRAS and importlib.util.find_spec(package) is None:
-        raise ValueError(
-            f"env.id={config.id} needs a package that is missing: {install_extra(_EXTRAS[package])}"
-        )
+    module, _, name = config.id.rpartition(":")
+    for package in (module.partition(".")[0], name.rpartition("/")[0]):
+        if package in _EXTRAS and importlib.util.find_spec(package) is None:
+            remedy = install_extra(_EXTRAS[package])
+            raise ValueError(f"env.id={config.id} needs a package that is missing: {remedy}")
     if module:
         import_user_module(module, f"env.id={config.id}")
     elif config.id not in gymnasium.registry and (atari := atari_setting(config.id)):

@@ -149,7 +149,7 @@ class GymReader:
             try:
                 with contextlib.redirect_stdout(printed):
                     shown: Any = row.unwrapped.render()
-            except (NotImplementedError, DependencyNotInstalled):
+            except NotImplementedError, DependencyNotInstalled:
                 return None
         is_image = isinstance(shown, np.ndarray) and row.render_mode == "rgb_array"
         return shown if is_image or isinstance(shown, str) else printed.getvalue().rstrip() or None

@@ -85,7 +85,7 @@ def _entry(
     try:
         with np.errstate(over="ignore"):
             value = np.asarray(info[key]).astype(np.float32, casting="same_kind")
-    except (TypeError, ValueError):  # text, objects or ragged lists
+    except TypeError, ValueError:  # text, objects or ragged lists
         value = None
     if value is None or value.size == 0 or not np.isfinite(value).all():
         kind = NotFinite if value is not None and value.size else ValueError

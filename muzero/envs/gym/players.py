@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakKeyDictionary
 
 import gymnasium
@@ -19,8 +19,6 @@ from muzero.envs.gym.internals import all_layers
 from muzero.envs.gym.pettingzoo import AECAdapter
 from muzero.envs.gym.simulator import FirstOfBatch
 from muzero.envs.gym.wrappers import AnyEnv
-
-T = TypeVar("T")
 
 _MAX_MOVES = 200
 """A game whose second player has not moved by then counts as having one."""
@@ -37,7 +35,7 @@ _KNOWN: WeakKeyDictionary[type, dict[str, Any]] = WeakKeyDictionary()
 """By the game's class, so that a notebook's new definition is tested again."""
 
 
-def once_per_game(config: GymConfig, inner: Any, test: Callable[[], T], *name: object) -> T:
+def once_per_game[T](config: GymConfig, inner: Any, test: Callable[[], T], *name: object) -> T:
     """Returns the result of the test with this name, which plays the unwrapped game `inner`."""
     arguments = config.kwargs, getattr(getattr(inner, "spec", None), "kwargs", None)
     key = repr((config.id, config.factory, arguments, name))

@@ -217,7 +217,7 @@ class GymRules:
         """Samples the outcomes of the legal `actions[n]` from `states[n]`."""
         draws = [Draws(self.num_outcomes, state.key) for state in states]
         with self._outside_restored():
-            return Afterstates(list(map(self._sample, states, actions, draws)))
+            return Afterstates(list(map(self._sample, states, actions, draws, strict=True)))
 
     def probabilities(self, afterstates: Sequence[Samples]) -> FloatArray:
         """Returns the `[n, C]` frequencies of the sampled outcomes."""

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import fields
 from itertools import accumulate
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 import numpy as np
 import numpy.typing as npt
@@ -35,7 +35,6 @@ from muzero.envs.gym.simulator import (
 )
 from muzero.envs.gym.simulator_arrays import batch_actions, batch_frames, write_legal
 
-_Result = TypeVar("_Result")
 _LARGEST_REWARD = np.finfo(np.float32).max
 _DECLARE = 'set metadata["autoreset_mode"] to the gymnasium.vector.AutoresetMode that it implements'
 
@@ -249,7 +248,7 @@ class _Block:
         self._read_masks(observation, info, ~self._is_idle)
         return self._frames(observation)
 
-    def _call(self, name: str, method: Callable[[Any], _Result], argument: Any) -> _Result:
+    def _call[Result](self, name: str, method: Callable[[Any], Result], argument: Any) -> Result:
         try:
             return method(argument)
         except Exception as error:

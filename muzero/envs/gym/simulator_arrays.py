@@ -64,7 +64,7 @@ def _values(frames: GymFrames, observation: Any, size: int) -> npt.NDArray[Any] 
         try:
             for key in path:
                 array = array[key]
-        except (KeyError, IndexError, TypeError):
+        except KeyError, IndexError, TypeError:
             return None
         if (
             path == ACTION_PATH

@@ -121,7 +121,7 @@ class _Workers(AsyncVectorEnv):
             # Spawned processes inherit the mask. Forked ones could also inherit locks that the
             # threads of torch or numba hold.
             super().__init__(*arguments, **options, context="spawn")  # type: ignore[misc]
-        except (EOFError, OSError):
+        except EOFError, OSError:
             for process in getattr(self, "processes", ()):
                 if process.is_alive():
                     process.kill()

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
@@ -25,8 +25,6 @@ from muzero.envs.task.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, find_p
 from muzero.envs.task.random_play import RandomPlay, omitted_state
 from muzero.envs.whole_batches import simulator_size
 from muzero.layouts.base import Match, binary_layout
-
-T = TypeVar("T")
 
 HISTORIES = (4, 8)
 """Numbers of frames. The shortest one that holds the revealing step is used."""
@@ -175,7 +173,7 @@ class Probe:
             task = _with(task, "has_hidden_information", True, found.hidden)
         return replace(task, has_chance=task.has_chance or found.has_chance)
 
-    def _once(self, name: str, env: EnvConfig, compute: Callable[[], T]) -> T:
+    def _once[T](self, name: str, env: EnvConfig, compute: Callable[[], T]) -> T:
         key = name, repeat_of(env), *(getattr(env, each, None) or None for each in _READING)
         if key not in self._results:
             self._results[key] = compute()

@@ -6,7 +6,6 @@ GTP allows any colour to move at any time, whereas OpenSpiel's players alternate
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, replace
 from itertools import zip_longest
-from typing import TypeAlias
 
 import numpy as np
 import pyspiel
@@ -14,8 +13,8 @@ import pyspiel
 from muzero.envs.open_spiel.games.go_scoring import Stones, area_difference, stones_of
 from muzero.evaluation.gtp.protocol import BLACK, COLOURS, WHITE
 
-Game: TypeAlias = pyspiel.Game
-State: TypeAlias = pyspiel.State
+type Game = pyspiel.Game
+type State = pyspiel.State
 
 ILLEGAL = "illegal move"
 _NO_MOVE_LIMIT = 1_000_000

@@ -5,6 +5,7 @@ Shapes: `B` batch size, `A` actions, `P` planes of a frame, `C` channels, `H, W`
 
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import Any
 
 import torch
 from torch import Tensor, nn
@@ -136,7 +137,7 @@ class BoardModel(MuZeroNetwork):
 
 def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> BoardModel:
     """Builds the network from its settings."""
-    options = resnet_options(config, spec) | supports
+    options: dict[str, Any] = resnet_options(config, spec) | supports
     transition = BoardTransition(
         spec.observation_shape,
         config.transition_size,

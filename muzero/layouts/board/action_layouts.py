@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
+import numpy.typing as npt
 
 from muzero.envs.base import BoolArray
 from muzero.envs.symmetry import IndexArray, dihedral
@@ -113,7 +114,7 @@ def with_reliable_squares(layout: ActionLayout, moves: Moves) -> ActionLayout:
     return layout._replace(squares=np.where(is_dropped[:, None], size, layout.squares))
 
 
-def _falls_short(hits: IndexArray, trials: IndexArray) -> BoolArray:
+def _falls_short(hits: npt.NDArray[np.number], trials: npt.NDArray[np.number]) -> BoolArray:
     error = np.sqrt(MIN_HITS * (1.0 - MIN_HITS) * trials)
     return np.less(hits, MIN_HITS * trials - STANDARD_ERRORS * error)
 

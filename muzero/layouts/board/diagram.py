@@ -40,7 +40,7 @@ class BoardDiagram:
         is_number = (entries == entries[:, :1]).all(1)
         self._names = [names[x] if x < len(names) else "" for x in entries[:, 0]]
         self._is_choice = self._find_choices(games, is_number)
-        seen = np.stack(list(map(self.read, games.frames, games.players.tolist())))
+        seen = np.stack(list(map(self.read, games.frames, games.players.tolist(), strict=True)))
         self._pieces = self._find_pieces(seen, games, ~is_number)
         self._worth = self._find_worth(seen, is_number)
 

@@ -76,7 +76,9 @@ class Changes(NamedTuple):
         move, group, square = np.nonzero(self.changed[moves])
         origin = np.broadcast_to(origins, len(moves))[move]
         offsets = np.subtract(np.divmod(square, self.width), np.divmod(origin, self.width))
-        places = list(zip(self.groups[group].tolist(), *offsets.tolist(), strict=True))
+        places: list[tuple[int, int, int]] = list(
+            zip(self.groups[group].tolist(), *offsets.tolist(), strict=True)
+        )
         emptied = self.emptied[moves[move], group, square].tolist()
         empties = Counter(place for place, own in zip(places, emptied, strict=True) if own)
         always = [place for place, count in Counter(places).items() if count == len(moves)]
@@ -124,7 +126,7 @@ def observed_layout(changes: Changes, num_actions: int, mirror: IndexArray) -> O
         reaches.append(max(max(abs(r), abs(c)) for _, r, c, _ in shape))
 
     num_changes = changes.changed.sum((1, 2))
-    hit_rate = float((sizes[changes.actions] > 0).sum() / max((num_changes > 0).sum(), 1))
+    hit_rate = float((sizes[changes.actions] > 0).sum() / max(int((num_changes > 0).sum()), 1))
     # Options that no two squares share would only copy the dense policy head.
     is_shared = 2 * len(shapes) <= len(reaches) or (pieces != FIXED).any()
     if hit_rate < MIN_PLACED or not is_shared:

@@ -95,7 +95,7 @@ class PlaneSums(nn.Module):
         super().__init__()
         opposite = board.handover[:: board.num_cells] // board.num_cells
         units = torch.ones(board.num_planes)
-        units[board.is_number] = 1.0 / board.num_cells
+        units[torch.tensor(board.is_number)] = 1.0 / board.num_cells
         self.register_buffer("opposite", torch.tensor(opposite), persistent=False)
         self.register_buffer("units", units, persistent=False)
         self.register_buffer("slopes", torch.linspace(-0.5, 0.5, num_atoms), persistent=False)
@@ -177,7 +177,7 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
         num_inputs = num_planes + 2 + NUM_LINE_PLANES * bool(line_size)
         planes = replace(spec, observation_shape=(num_inputs, *self._board), num_stacked_frames=1)
         gains = torch.ones(num_planes + 2)
-        gains[: board.num_planes][board.is_number] = NUMBER_GAIN
+        gains[: board.num_planes][torch.tensor(board.is_number)] = NUMBER_GAIN
         self.register_buffer("gains", gains, persistent=False)
         self.view, self.slots = BoardView(board), ActionSlots(board)
         if pooled_transition:

@@ -47,9 +47,11 @@ class Bounds(NamedTuple):
         return None
 
 
-def _sequences(seen: FloatArray, low: float, high: float, unit: float) -> Iterator[FloatArray]:
+def _sequences(
+    seen: FloatArray, low: float, high: float, unit: np.floating
+) -> Iterator[FloatArray]:
     """Yields the integers within the bounds, and then continuations of the values `seen`."""
-    steps = [unit] if len(seen) < 3 else [unit, np.diff(seen).min()]
+    steps: list[np.floating] = [unit] if len(seen) < 3 else [unit, np.diff(seen).min()]
     for step in steps:
         if (high - low) / step < MAX_LEVELS:
             first = np.ceil((low - seen[0]) / step - TOLERANCE)

@@ -5,7 +5,7 @@ Shapes: `T` frames, `V` numbers in a frame, `C` channels, `H, W` grid size.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import numpy.typing as npt
@@ -89,7 +89,7 @@ def find_grid(
     planes = _bits(values, list(channels), codes, declared, MAX_PLANES)
     if len(planes) > MAX_PLANES:
         raise ValueError(f"its cells take values that need over {MAX_PLANES} binary planes")
-    others = list(np.setdiff1d(np.arange(values.shape[1]), channels))
+    others: list[Any] = list(np.setdiff1d(np.arange(values.shape[1]), channels))
     levels = [_levels(values[:, index]) for index in others]
     features = _bits(values, others, levels, declared, MAX_FEATURES)
     if len(features) > MAX_FEATURES:

@@ -53,7 +53,7 @@ class GridTower(nn.Module):
         )
         nn.init.normal_(self.stem.weight, std=0.25)  # few of its inputs are 1
         self.position.weight.data *= 0.3
-        self.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+        self.to(memory_format=torch.channels_last)
 
     def adam_layers(self) -> list[nn.Module]:
         """Returns the output layers and embeddings, which Muon leaves to Adam."""

@@ -127,7 +127,7 @@ def find_sprites(kind: type[Sprites], config: EnvConfig, num_steps: int) -> tupl
     for candidate, copies in _candidates(recording, best):
         has_moved = True
         # Of the parts of one sprite, the largest is the easiest to follow.
-        size = candidate.avatar_box[0, 2:].prod() / USUAL_AREA
+        size = float(candidate.avatar_box[0, 2:].prod()) / USUAL_AREA
         control = _control(recording, candidate) * min(size, 1.0) ** 0.15 / copies**0.5
         if control > highest:
             best = candidate
@@ -188,7 +188,7 @@ def _control(recording: Recording, sprites: Sprites) -> float:
         # Steps at rest do not count, since a wall or a pause can hold any avatar.
         counts = is_seen & values.any(1)
         by_delay = (np.roll(recording.action, delay)[counts] for delay in range(3))
-        return max(0.0, *(_explained(np.sign(values[counts]), x).sum() for x in by_delay))
+        return max(0.0, *(float(_explained(np.sign(values[counts]), x).sum()) for x in by_delay))
 
     turning = explained(np.diff(velocity, axis=0, prepend=velocity[:1]))
     on_screen = explained(velocity) + explained(_columns(path, "lean")) / 2

@@ -6,7 +6,7 @@ Lengths are in units of which the longer side of a screen has `SCREEN_UNITS`.
 Kernels include these constants. Naming `mcts.jit` here makes their cache depend on this file.
 """
 
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -14,7 +14,6 @@ import numpy.typing as npt
 FloatArray = npt.NDArray[np.float32]
 Screens = npt.NDArray[np.uint8]
 """`[K, H, W, 3]`, oldest first."""
-ArrayT = TypeVar("ArrayT", bound=Any)
 
 SCREEN_UNITS = 210.0
 """With it, a unit is one pixel of an Atari screen."""
@@ -42,7 +41,7 @@ FRAME_SIZE = sum(PART_SIZES)
 _ENDS = np.cumsum(PART_SIZES).tolist()
 
 
-class Parts(NamedTuple, Generic[ArrayT]):
+class Parts[ArrayT: Any](NamedTuple):
     """The parts of `B` frames."""
 
     rows: ArrayT
@@ -64,7 +63,7 @@ def as_screens(frame: npt.NDArray[Any]) -> Screens:
     return np.ascontiguousarray(frame)
 
 
-def split_frames(frames: ArrayT) -> Parts[ArrayT]:
+def split_frames[ArrayT: Any](frames: ArrayT) -> Parts[ArrayT]:
     """Returns views of the parts of an array or a tensor `[B, FRAME_SIZE]`."""
     rows, *others = (frames[:, end - n : end] for n, end in zip(PART_SIZES, _ENDS, strict=True))
     return Parts(rows.reshape(-1, NUM_ROWS, NUM_COLUMNS), *others)

@@ -107,7 +107,6 @@ class MeetingPlace:
             is_master=True,
             wait_for_workers=False,
             master_listen_fd=listener.detach(),
-            use_libuv=False,  # before torch 2.8 the libuv server cannot take over a socket
         )
 
     def next_meeting(self) -> Meeting:

@@ -9,7 +9,7 @@ Shapes: `B` batch size, `A` actions, `*O` observation shape, `*S` state shape, `
 
 from abc import abstractmethod
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from torch import Tensor
 
@@ -37,22 +37,18 @@ class ActionLogits(Protocol):
         """`[B, A]` logits that each action is legal."""
 
 
-PlayerT = TypeVar("PlayerT", bound=Tensor | None)
-"""`[B]` (int64) the player to move, or None in a single-player task."""
-ReadingT = TypeVar("ReadingT", bound=ActionLogits)
-
-
-class Node(NamedTuple, Generic[PlayerT]):
+class Node[PlayerT: Tensor | None](NamedTuple):
     """The inputs of a transition, as a latent holds them."""
 
     state: Tensor
     """`[B, *S]`."""
     player: PlayerT
+    """`[B]` (int64) the player to move, or None in a single-player task."""
     chance: Tensor | None = None
     """`[B]` random numbers that decide the outcomes of chance below this node."""
 
 
-class Step(NamedTuple, Generic[PlayerT, ReadingT]):
+class Step[PlayerT: Tensor | None, ReadingT: ActionLogits](NamedTuple):
     """The predicted result of an action."""
 
     change: Any
@@ -64,7 +60,7 @@ class Step(NamedTuple, Generic[PlayerT, ReadingT]):
     """`[B, A]` the reading's logits, without the actions that it predicts to be illegal."""
 
 
-class ChangesNetwork(MuZeroNetwork, Generic[PlayerT, ReadingT]):
+class ChangesNetwork[PlayerT: Tensor | None, ReadingT: ActionLogits](MuZeroNetwork):
     """Predicts the next state, and evaluates it like a real one.
 
     A correct prediction therefore adds no error with depth.

@@ -3,7 +3,7 @@
 import inspect
 from collections.abc import Iterator
 from copy import deepcopy
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from muzero.config.networks import NetworkConfig
 from muzero.envs.named_objects import load_named
@@ -11,7 +11,6 @@ from muzero.network.base import BUILTIN_PACKAGES, NetworkSpec
 from muzero.network.changes.categorical import CategoricalNetwork
 from muzero.network.changes.layout_network import LayoutNetwork
 
-NetworkT = TypeVar("NetworkT", bound=LayoutNetwork)
 _SUPPORTS = ("value_support", "reward_support")
 _SHORTCUTS = ("evaluate", "read_values")
 """The methods of a `CategoricalNetwork` that a layout may compute without calling `read`."""
@@ -41,7 +40,7 @@ def target_problems(config: NetworkConfig) -> Iterator[str]:
         )
 
 
-def construct(
+def construct[NetworkT: LayoutNetwork](
     built_in: type[NetworkT], config: NetworkConfig, spec: NetworkSpec, /, **options: Any
 ) -> NetworkT:
     """Returns `built_in(spec, **options)`, as an instance of `network.target` if that is set.

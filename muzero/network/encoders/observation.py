@@ -31,7 +31,7 @@ def make_stem(config: MLPConfig, spec: NetworkSpec) -> ImageStem | None:
     images = Images(spec.observation_shape, spec.num_stacked_frames, config.norm)
     stem = IMAGE_ENCODERS[name](config, images)
     # Channels-last convolutions are twice as fast on a CPU.
-    stem.layers.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+    stem.layers.to(memory_format=torch.channels_last)
     return stem
 
 

@@ -1,6 +1,7 @@
 """Builds `mcts.SearchSettings` from a run's config."""
 
 from dataclasses import fields
+from typing import Any
 
 from mcts import SearchSettings
 from muzero.config.schema import SearchConfig
@@ -38,7 +39,7 @@ def search_settings(
         )
     names = [field.name for field in fields(SearchSettings)]
     shared = {name: getattr(search, name) for name in names if hasattr(search, name)}
-    own = {
+    own: dict[str, Any] = {
         "num_simulations": num_simulations,
         "num_chance_outcomes": num_chance_codes,
         "min_value_range": 0.01 if search.min_value_range is None else search.min_value_range,

@@ -58,6 +58,6 @@ def begin(task: Task) -> None:
     """
     try:
         awaited = task.send(None)
-    except (StopIteration, ActorLost):
+    except StopIteration, ActorLost:
         return
     awaited.wake(task)

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, fields
 from functools import partial
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import numpy as np
 import psutil
@@ -44,7 +44,6 @@ from reanalyze.batches import search_request
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 # Larger messages are hard to fit into an object store that is nearly full.
 _BLOCK_BYTES = 16_000_000
 _MAX_UNSENT = 64  # blocks
@@ -358,7 +357,7 @@ class SearchWorker:
         report.searched += len(assignment.request)
         return True
 
-    def _retry(self, search: Callable[[], T], model: Any) -> T:
+    def _retry[T](self, search: Callable[[], T], model: Any) -> T:
         """Returns the result of `search`, restarting it whenever its inference server is lost."""
         while True:
             try:

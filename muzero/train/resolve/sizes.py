@@ -101,7 +101,7 @@ def _width(config: Config, name: str, base: Any, count: int) -> Any:
     current = value_of(config, name)
     if name == "network.hidden_sizes":
         widths = [WIDTH.of(width, count) for width in base]
-        return [*map(max, widths, current), *current[len(widths) :]]
+        return [*map(max, widths, current, strict=False), *current[len(widths) :]]
     if name.removeprefix("network.") in config.network.normalized_widths:
         return max(base * 2 ** round(count / STAGES_PER_DOUBLING), current)
     return max((BLOCKS if name == "network.num_blocks" else WIDTH).of(base, count), current)

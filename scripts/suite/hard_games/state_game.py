@@ -1,7 +1,7 @@
 """The base class of games whose state is one immutable value."""
 
 from abc import ABC, abstractmethod
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 import gymnasium
 import numpy as np
@@ -19,10 +19,7 @@ class Turn(Protocol):
         """1 if player 0 has won, -1 if player 1 has, 0 for a draw, and None before the end."""
 
 
-State = TypeVar("State", bound=Turn)
-
-
-class StateGame(gymnasium.Env[Any, Any], ABC, Generic[State]):
+class StateGame[State: Turn](gymnasium.Env[Any, Any], ABC):
     """Presents rules without chance as a Gymnasium environment that is cheap to copy."""
 
     start: State

@@ -75,7 +75,7 @@ class CribbageSquares(gymnasium.Env[Any, Any]):
     def total(self, player: int) -> int:
         """Returns the points of a player's five hands."""
         ranks, suits = (self.ranks.T, self.suits.T) if player else (self.ranks, self.suits)
-        return sum(map(hand_score, ranks.tolist(), suits.tolist()))
+        return sum(map(hand_score, ranks.tolist(), suits.tolist(), strict=True))
 
     def observe(self) -> tuple[Any, dict[str, Any]]:
         """Returns the observation and the info."""

@@ -4,7 +4,7 @@ Shapes: `B` batch size, `E` ensemble size, `L` latent size, `A` size of an encod
 """
 
 from itertools import pairwise
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import numpy.typing as npt
@@ -28,8 +28,7 @@ def mean(x: Array, axis: int | None = None) -> Any:
 
 def sigmoid(x: Array) -> Array:
     """Returns the logistic function, in a form that cannot overflow."""
-    result: Array = 0.5 + 0.5 * np.tanh(0.5 * x)
-    return result
+    return cast(Array, 0.5 + 0.5 * np.tanh(0.5 * x))
 
 
 def barrier(legal_logits: Array, legal: BoolArray | None) -> Array:
@@ -109,7 +108,7 @@ class FusedContinuousCritic:
         """Returns the means and log standard deviations `[B, A]` for the outputs of `actor`."""
         center, log_std = outputs[0, :, : self.action_size], outputs[0, :, self.action_size :]
         log_std = LOWEST_LOG_STD + LOG_STD_SPAN * sigmoid(log_std + LOG_STD_START)
-        return LARGEST_MEAN * np.tanh(center / LARGEST_MEAN), log_std
+        return cast(Array, LARGEST_MEAN * np.tanh(center / LARGEST_MEAN)), log_std
 
     def predict(self, latent: Array, legal: BoolArray | None = None) -> tuple[Array, Array]:
         """Returns the policy's parameters `[B, 2 A]`, and the value `[B]` of its squashed mean."""
