@@ -132,11 +132,12 @@ def test_long_runs_predict_it_on_the_squares_of_the_frame(game):
 @pytest.mark.medium
 def test_board_network_learns_it_and_its_games_train_a_run_without_it(tmp_path):
     command = f"env=open_spiel env.game=go env.parameters.board_size=4 {SHORT}".split()
-    own = "env.ownership=true", "learner.num_steps=40", "runtime.log_interval=10"
+    own = "env.ownership=true", "learner.num_steps=300", "runtime.log_interval=30"
     run = muzero.train(*command, *own, f"run_dir={tmp_path}/first")
     assert load_config(run.folder).network.transition == "changes"
     losses = run.metrics["learner/ownership_loss"]
-    assert np.nanmin(losses[1:]) < losses[0] - 0.02
+    # Single records vary by 0.1 with the games that they sample.
+    assert np.nanmean(losses[1:]) < losses[0] - 0.05
 
     data = f"data.paths={run.folder}", "data.offline=true"
     second = muzero.train(*command, *data, f"run_dir={tmp_path}/second")
