@@ -51,6 +51,10 @@ def freeze_survivors() -> Iterator[None]:
     gc.freeze()
 
 
+def pytest_sessionfinish() -> None:
+    gc.unfreeze()  # at exit, Triton would print its frozen objects as leaks
+
+
 @pytest.fixture(autouse=True)
 def keep_denormals() -> Iterator[None]:
     """Restores denormal numbers, which a run flushes to zero in its process."""
