@@ -16,7 +16,7 @@ _TRAINING_ONLY = ("simsiam", "auxiliary_losses")
 _OPEN_TO_USERS = ("", "encoder", *_CALLED_BY_MLP)
 """The network itself, and the submodules that may be a user's without disabling a kernel."""
 _TORCH_LAYERS = {
-    *(nn.Conv2d, nn.Embedding, nn.GroupNorm, nn.Identity, nn.Linear),
+    *(nn.AvgPool2d, nn.Conv2d, nn.Embedding, nn.GroupNorm, nn.Identity, nn.Linear),
     *(nn.ModuleList, nn.ReLU, nn.Sequential),
 }
 """The PyTorch layers that the built-in networks consist of."""

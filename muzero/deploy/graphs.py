@@ -5,16 +5,12 @@ size, `*O` observation shape, `*L` latent shape.
 """
 
 from collections.abc import Sequence
-from typing import Any
 
 import torch
 from torch import Tensor, nn
 
 from muzero.envs.layout import FrameLayout
 from muzero.network.base import MuZeroNetwork
-from muzero.network.step_norm import StepNorm1d, StepNorm2d
-
-_BATCH_NORMS = (nn.BatchNorm1d, nn.BatchNorm2d, nn.BatchNorm3d, StepNorm1d, StepNorm2d)
 
 
 class Graph(nn.Module):
@@ -95,31 +91,3 @@ class RecurrentInference(Graph):
     def forward(self, latent: Tensor, action: Tensor) -> tuple[Tensor, ...]:
         """Returns the `outputs` for latents `[B, *L]` and one action for each."""
         return tuple(self.network.expand(latent, action, self._discount))
-
-
-def make_exportable(network: MuZeroNetwork) -> None:
-    """Prepares a network for inference, and replaces the BatchNorm layers that were not folded."""
-    network.eval().requires_grad_(False).prepare_inference()
-    for parent in list(network.modules()):
-        for name, child in list(parent.named_children()):
-            if type(child) in _BATCH_NORMS and child.running_var is not None:
-                setattr(parent, name, _FixedNorm(child))
-
-
-class _FixedNorm(nn.Module):
-    """BatchNorm in evaluation mode, of elementary operators; torch 2.6 cannot convert its own."""
-
-    mean: Tensor
-    scale: Tensor
-    bias: Tensor
-
-    def __init__(self, norm: Any) -> None:
-        super().__init__()
-        scale = (norm.running_var + norm.eps).rsqrt()
-        self.register_buffer("mean", norm.running_mean)
-        self.register_buffer("scale", scale if norm.weight is None else scale * norm.weight)
-        self.register_buffer("bias", 0.0 * scale if norm.bias is None else norm.bias.detach())
-
-    def forward(self, x: Tensor) -> Tensor:
-        shape = (-1, *[1] * (x.dim() - 2))
-        return (x - self.mean.view(shape)) * self.scale.view(shape) + self.bias.view(shape)

@@ -19,7 +19,7 @@ import torch
 from torch import Tensor
 
 from muzero.deploy.description import MIXTURE_MEANINGS, describe, meanings
-from muzero.deploy.graphs import Graph, InitialInference, RecurrentInference, make_exportable
+from muzero.deploy.graphs import Graph, InitialInference, RecurrentInference
 from muzero.deploy.playthrough import Playthrough, play_through
 from muzero.deploy.policy import Policy
 from muzero.deploy.preprocessing import Preprocessing
@@ -38,7 +38,6 @@ STACKED_POLICY = "policy_stacked.onnx"
 OPSET = 18
 _PACKAGES = ("onnx", "onnxscript", "onnxruntime")
 _TRACED_BATCH = 2  # PyTorch treats a dimension of 1 as fixed
-_LARGEST_BATCH = 2**20  # torch 2.6 needs a bound to trace; the models have none
 _TOLERANCE = 2e-3  # relative to an output's largest entry, or to 1
 
 
@@ -60,7 +59,7 @@ def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> di
             f"{network.num_chance_codes}), whose search also needs afterstates; use format=agent"
         )
     network.load_state_dict(weights)
-    make_exportable(network)
+    network.eval().requires_grad_(False).prepare_inference()
     files: dict[str, bytes] = builder.algorithm.make("onnx", builder, network, weights, step)
     return files
 
@@ -219,7 +218,7 @@ def _export(module: Graph, inputs: tuple[Tensor, ...]) -> tuple[bytes, Arrays]:
     """Returns a model that reproduces the module, and its outputs for all of `inputs`."""
     with _quiet():
         program = torch.onnx.export(
-            _without_baddbmm(_with_copies(_trace(module, inputs))),
+            _trace(module, inputs),
             input_names=module.inputs,
             output_names=module.outputs,
             opset_version=OPSET,
@@ -272,7 +271,7 @@ class _ListInput(torch.nn.Module):
 
 def _trace(module: Graph, inputs: tuple[Tensor, ...]) -> torch.export.ExportedProgram:
     """Traces a module for any batch size. `torch.onnx.export` might fix the size silently."""
-    batch = torch.export.Dim("batch", max=_LARGEST_BATCH)
+    batch = torch.export.Dim("batch")
     trace = partial(
         torch.export.export,
         _ListInput(module).eval(),
@@ -284,36 +283,6 @@ def _trace(module: Graph, inputs: tuple[Tensor, ...]) -> torch.export.ExportedPr
     except Exception:
         # Strict tracing supports less of Python, but keeps `len(tensor)` symbolic.
         return trace(strict=True)
-
-
-def _with_copies(program: torch.export.ExportedProgram) -> torch.export.ExportedProgram:
-    """Clones the results of `Tensor.to` that are then modified, which torch 2.6 rejects."""
-    graph, aten = program.graph, torch.ops.aten
-    for node in list(graph.nodes):
-        if getattr(node.target, "overloadpacket", None) is aten.to and any(
-            user.op == "call_function" and user.target.__name__.partition(".")[0].endswith("_")
-            for user in node.users
-        ):
-            with graph.inserting_after(node):
-                clone = graph.call_function(aten.clone.default, (node,))
-            clone.meta.update(node.meta)
-            node.replace_all_uses_with(clone)
-            clone.args = (node,)
-    program.graph_module.recompile()
-    return program
-
-
-def _without_baddbmm(program: torch.export.ExportedProgram) -> torch.export.ExportedProgram:
-    """Splits `baddbmm` into a product and a sum, since it needs fixed sizes in torch 2.6."""
-    graph, aten = program.graph, torch.ops.aten
-    for node in list(graph.nodes):
-        if node.target is aten.baddbmm.default and not node.kwargs:
-            with graph.inserting_before(node):
-                product = graph.call_function(aten.matmul.default, node.args[1:])
-            product.meta.update(node.meta)
-            node.target, node.args = aten.add.Tensor, (product, node.args[0])
-    program.graph_module.recompile()
-    return program
 
 
 def _finish(model: Any) -> None:

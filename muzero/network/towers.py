@@ -124,18 +124,6 @@ class Stem(nn.Sequential):
         return x
 
 
-class PaddedAvgPool(nn.Module):
-    """Computes `nn.AvgPool2d(3, stride=2, padding=1)`, but pads in a separate operation.
-
-    Before torch 2.14, the CUDA backward pass of padded average pooling shifts the gradient of a
-    channels-last input by the padding (pytorch/pytorch#188344).
-    """
-
-    def forward(self, x: Tensor) -> Tensor:
-        """Halves the height and width of `[B, C, H, W]`, rounding up."""
-        return F.avg_pool2d(F.pad(x, (1, 1, 1, 1)), 3, stride=2)
-
-
 class Downsample(Stem):
     """Halves an image `log2(factor)` times, as in MuZero's Atari network (appendix F).
 
@@ -151,7 +139,7 @@ class Downsample(Stem):
                 layers += [ConvNorm(num_inputs, width, 3, norm, stride=2), nn.ReLU()]
                 num_inputs = width
             else:
-                layers.append(PaddedAvgPool())
+                layers.append(nn.AvgPool2d(3, stride=2, padding=1))
             layers.append(ResidualBlock(num_inputs, norm))
         if factor == 1:
             layers += [ConvNorm(num_inputs, num_channels, 3, norm), nn.ReLU()]

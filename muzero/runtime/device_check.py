@@ -2,11 +2,8 @@
 
 import logging
 import math
-from typing import Any
 
 import torch
-from torch import nn
-from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils.flop_counter import FlopCounterMode
 
 from muzero.config.schema import Config
@@ -24,18 +21,10 @@ def check_device(builder: Builder) -> None:
     """Runs a kernel on the GPU and logs the device, or warns if a large network has no GPU.
 
     Raises:
-        ValueError: PyTorch finds the GPU but cannot compute on it, or would compute wrong
-            gradients for this network.
+        ValueError: PyTorch finds the GPU but cannot compute on it.
     """
     if builder.device.type == "cuda":
         _check_gpu(builder)
-        is_custom = builder.config.network.target is not None
-        if is_custom and torch.__version__ < "2.14" and pools_with_padding(builder.network()):
-            raise ValueError(
-                "the network uses average pooling with padding, whose CUDA gradient is wrong for "
-                f"channels-last inputs in torch {torch.__version__}. Call F.pad first and pool "
-                "with padding=0, install torch 2.14 or newer, or set runtime.device=cpu"
-            )
     elif _fell_back_to_cpu(builder.config) and builder.config.network.kind == "resnet":
         network = builder.network()
         # Counting imports TorchDynamo, which takes seconds. No weight is used twice for one pixel.
@@ -50,23 +39,6 @@ def check_device(builder: Builder) -> None:
                 _why_no_gpu(),
                 flop / 1e9,
             )
-
-
-def pools_with_padding(network: MuZeroNetwork) -> bool:
-    """Whether a network has a padded `AvgPool2d`, or its representation calls the function."""
-    paddings = [layer.padding for layer in network.modules() if isinstance(layer, nn.AvgPool2d)]
-
-    class Recorder(TorchDispatchMode):
-        def __torch_dispatch__(
-            self, func: Any, types: Any, args: Any = (), kwargs: Any = None
-        ) -> Any:
-            if func is torch.ops.aten.avg_pool2d.default:
-                paddings.extend(args[3:4])  # omitted if it is the default
-            return func(*args, **(kwargs or {}))
-
-    with torch.no_grad(), Recorder():
-        network.eval().represent(torch.zeros(1, *network.spec.observation_shape))
-    return any(torch.tensor(padding).any() for padding in paddings)
 
 
 def step_flop(network: MuZeroNetwork, config: Config) -> float:

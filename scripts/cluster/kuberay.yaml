@@ -18,7 +18,7 @@ spec:
   # `muzero-train resume=/runs/connect_four runtime.address=auto`.
   backoffLimit: 0
   rayClusterSpec:
-    rayVersion: "2.60.0"
+    rayVersion: "2.61.0"
     # The operator creates a Secret with a random token and passes it to all Ray containers and to the job's submitter.
     authOptions:
       mode: token

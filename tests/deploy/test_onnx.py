@@ -15,7 +15,6 @@ from mcts import Selection
 from muzero.cli.export import ExportArguments, export
 from muzero.config.compose import compose
 from muzero.config.store import load_config
-from muzero.deploy.graphs import make_exportable
 from muzero.deploy.onnx import onnx_files
 from muzero.network.mlp import MLPNetwork
 from muzero.runtime.assembly.components import Builder
@@ -141,18 +140,6 @@ def test_a_network_that_branches_on_values_is_rejected(monkeypatch):
     with pytest.raises(ValueError, match="initial_inference of MLPNetwork cannot be") as raised:
         onnx_files(builder, random_weights(builder), 0)
     assert "fault of muzero-trainer" in str(raised.value)  # since the network is built in
-
-
-@pytest.mark.parametrize("affine", [True, False])
-def test_the_exported_batch_norm_equals_pytorchs(affine):
-    network = Builder.of(compose(["experiment=tictactoe"])).network()
-    network.extra = norm = torch.nn.BatchNorm2d(3, affine=affine)
-    for tensor in norm.state_dict().values():
-        tensor.copy_(1 + torch.rand(tensor.shape))
-    make_exportable(network)
-    x = torch.randn(2, 3, 4, 5)
-    assert network.extra is not norm
-    torch.testing.assert_close(network.extra(x), norm(x))
 
 
 def test_chance_codes_are_rejected():

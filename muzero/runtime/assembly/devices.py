@@ -1,6 +1,5 @@
 """Device selection and process-wide torch settings."""
 
-import numpy as np
 import torch
 
 
@@ -17,9 +16,6 @@ def configure_torch(num_threads: int) -> None:
     if num_threads < 1:
         raise ValueError(f"threads={num_threads} must be at least 1")
     torch.set_num_threads(num_threads)
-    # NumPy 2.1 measures a type's limits on first use, and warns if denormals are zero by then.
-    for dtype in (np.float32, np.float64):
-        np.finfo(dtype)
     torch.set_flush_denormal(True)
 
 
