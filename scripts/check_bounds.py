@@ -39,6 +39,8 @@ CORE_TESTS = (
     "tests/promises/test_released_runs.py::test_a_run_goes_on[cartpole-22]",
     "tests/runtime/replicas/test_replicas.py::test_allreduce_has_the_loss_curve_of_one_learner",
     "tests/runtime/fleet/test_authentication.py",
+    # It needs a CPU build of torch, which PyPI does not have for Linux.
+    "tests/device/test_on_simulated_gpu.py::test_gpu_tests_pass[tests/device-gpu and not slow]",
 )
 _CPU_WHEELS = "https://download.pytorch.org/whl/cpu"
 

@@ -27,7 +27,6 @@ STORED = "hydra.sweeper.storage=sqlite:///study.db", "hydra.sweeper.study_name=s
 
 
 def python(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """Runs Python in its own process, because Optuna 2 raises many deprecation warnings."""
     done = subprocess.run(
         [sys.executable, "-c", *arguments], cwd=folder, capture_output=True, text=True
     )
@@ -47,7 +46,8 @@ def test_stored_study_is_maximized_and_survives_a_failed_run(tmp_path):
     best = yaml.safe_load((tmp_path / "sweep" / "optimization_results.yaml").read_text())
     assert (best["best_params"], best["best_value"]) == ({"seed": 3}, 3.0)
     read = (
-        "import json, optuna; study = optuna.load_study('study', 'sqlite:///study.db'); "
+        "import json, optuna; "
+        "study = optuna.load_study(study_name='study', storage='sqlite:///study.db'); "
         "print(json.dumps(sorted(trial.value for trial in study.trials)))"
     )
     assert json.loads(python(tmp_path, read).stdout) == [-math.inf, 1.0, 3.0]

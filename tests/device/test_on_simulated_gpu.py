@@ -7,14 +7,12 @@ from pathlib import Path
 
 import pytest
 import torch
-from torch.utils import backend_registration
 
 ROOT = Path(__file__).parents[2]
 
 pytestmark = pytest.mark.skipif(
-    not hasattr(backend_registration, "_setup_privateuseone_for_python_backend")
-    or torch.version.cuda is not None,
-    reason="the simulated GPU needs a recent CPU-only build of PyTorch",
+    torch.version.cuda is not None,
+    reason="the simulated GPU needs a CPU-only build of PyTorch, as in `make test-bounds`",
 )
 
 
