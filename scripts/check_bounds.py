@@ -3,15 +3,12 @@
     python scripts/check_bounds.py            # both, as `make test-bounds` does
     python scripts/check_bounds.py lowest
 
-Each gets a temporary environment with a CPU build of torch. If micromamba is installed, Python and
-torch come from conda-forge. Otherwise this Python is used, and on Linux torch comes from PyTorch's
-index of CPU wheels.
+Each gets a temporary environment of this Python, which takes up to 8 GB with torch's CUDA libraries.
 """
 
 import argparse
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -39,10 +36,8 @@ CORE_TESTS = (
     "tests/promises/test_released_runs.py::test_a_run_goes_on[cartpole-22]",
     "tests/runtime/replicas/test_replicas.py::test_allreduce_has_the_loss_curve_of_one_learner",
     "tests/runtime/fleet/test_authentication.py",
-    # It needs a CPU build of torch, which PyPI does not have for Linux.
     "tests/device/test_on_simulated_gpu.py::test_gpu_tests_pass[tests/device-gpu and not slow]",
 )
-_CPU_WHEELS = "https://download.pytorch.org/whl/cpu"
 
 
 def lower_bounds(project: dict[str, Any]) -> dict[str, str]:
@@ -57,30 +52,15 @@ def lower_bounds(project: dict[str, Any]) -> dict[str, str]:
     return bounds
 
 
-def create_environment(folder: Path, python_range: str, torch: str | None) -> Path:
-    """Creates an environment with torch at that version, or the newest; returns its interpreter."""
-    python = folder / "bin" / "python"
-    pin = "" if torch is None else f"=={torch}"
-    if shutil.which("micromamba"):
-        packages = (f"python{python_range}", "pip", f"pytorch-cpu{pin}")
-        _run("micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", *packages)
-    else:
-        _run(sys.executable, "-m", "venv", folder)
-        index = ("--index-url", _CPU_WHEELS) if sys.platform == "linux" else ()
-        _run(python, "-m", "pip", "install", "-q", *index, f"torch{pin}")
-    return python
-
-
 def check(end: str, folder: Path) -> tuple[bool, str]:
     """Returns whether the tests pass at one end of the ranges, and the versions that were used."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     bounds = lower_bounds(project)
-    pins = bounds if end == "lowest" else {}
-    python = create_environment(folder / "env", project["requires-python"], pins.get("torch"))
-    # Torch is left out: upgrading it from PyPI would bring a CUDA build.
-    wanted = [f"{name}=={pins[name]}" if pins else name for name in bounds if name != "torch"]
+    _run(sys.executable, "-m", "venv", folder / "env")
+    python = folder / "env" / "bin" / "python"
+    wanted = [f"{name}=={lowest}" if end == "lowest" else name for name, lowest in bounds.items()]
     wanted += ["-e", f"{ROOT}[{','.join(EXTRAS)}]", "pytest", "hypothesis", "scipy"]
-    _run(python, "-m", "pip", "install", "-q", "--upgrade", "--prefer-binary", *wanted)
+    _run(python, "-m", "pip", "install", "-q", "--no-compile", "--prefer-binary", *wanted)
     report = (
         "import importlib.metadata as m, platform, sys; "
         "print('python ' + platform.python_version(), "

@@ -1,4 +1,4 @@
-"""A simulated CUDA device for a CPU-only PyTorch. Call `install` before importing `muzero`.
+"""A simulated CUDA device for a machine without one. Call `install` before importing `muzero`.
 
 Tensors live on a second PyTorch device (PrivateUse1, named `simulated`) and keep their values in
 CPU memory. Modules of `muzero` are compiled with the literal "cuda" replaced by that name, so

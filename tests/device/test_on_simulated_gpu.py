@@ -10,10 +10,7 @@ import torch
 
 ROOT = Path(__file__).parents[2]
 
-pytestmark = pytest.mark.skipif(
-    torch.version.cuda is not None,
-    reason="the simulated GPU needs a CPU-only build of PyTorch, as in `make test-bounds`",
-)
+pytestmark = pytest.mark.skipif(torch.cuda.is_available(), reason="`make test-gpu` uses the GPU")
 
 
 def run_python(*arguments: str) -> str:
