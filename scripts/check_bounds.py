@@ -3,7 +3,7 @@
     python scripts/check_bounds.py            # both, as `make test-bounds` does
     python scripts/check_bounds.py lowest
 
-Each gets a temporary environment of this Python, which takes up to 8 GB with torch's CUDA libraries.
+Each gets a temporary environment of this Python, which takes up to 8 GB.
 """
 
 import argparse
@@ -60,7 +60,7 @@ def check(end: str, folder: Path) -> tuple[bool, str]:
     python = folder / "env" / "bin" / "python"
     wanted = [f"{name}=={lowest}" if end == "lowest" else name for name, lowest in bounds.items()]
     wanted += ["-e", f"{ROOT}[{','.join(EXTRAS)}]", "pytest", "hypothesis", "scipy"]
-    _run(python, "-m", "pip", "install", "-q", "--no-compile", "--prefer-binary", *wanted)
+    _run(python, "-m", "pip", "install", "-q", "--prefer-binary", *wanted)
     report = (
         "import importlib.metadata as m, platform, sys; "
         "print('python ' + platform.python_version(), "
