@@ -110,13 +110,21 @@ def matches(trial: Trial, run: Run) -> Result:
     return _matches(trial, run, lambda name: make_opponent(name, game))
 
 
-def searched_matches(trial: Trial, run: Run, names: Sequence[str]) -> Result:
-    """Plays these opponents only with search, since one match takes minutes in shogi."""
+def searched_matches(
+    trial: Trial, run: Run, names: Sequence[str], num_simulations: int | None = MATCH_SIMULATIONS
+) -> Result:
+    """Plays these opponents only with search, since one match takes minutes in shogi.
+
+    Args:
+        num_simulations: None takes those of the run's evaluation.
+    """
     from muzero.envs.registry import make_game
     from muzero.evaluation.evaluator import make_opponent
 
     game = make_game(load_config(run.folder).env)
-    return totals({x: _match(run, make_opponent(x, game), trial.episodes) for x in names})
+    return totals(
+        {x: _match(run, make_opponent(x, game), trial.episodes, num_simulations) for x in names}
+    )
 
 
 def compiled_matches(trial: Trial, run: Run) -> Result:
@@ -154,7 +162,7 @@ def against_prepared(runs: RunDirs, games: int) -> Iterator[str]:
 
 
 def _match(
-    run: Run, rival: "Player", games: int, num_simulations: int = MATCH_SIMULATIONS
+    run: Run, rival: "Player", games: int, num_simulations: int | None = MATCH_SIMULATIONS
 ) -> Result:
     from muzero.envs.registry import make_game
     from muzero.runtime.assembly.components import Builder

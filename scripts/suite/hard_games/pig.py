@@ -1,4 +1,4 @@
-"""The dice game Pig, to 20 points."""
+"""The dice game Pig."""
 
 from typing import Any
 
@@ -6,15 +6,15 @@ import gymnasium
 import numpy as np
 from gymnasium import spaces
 
-GOAL = 20
 ROLL, BANK = 0, 1
 
 
 class Pig(gymnasium.Env[Any, Any]):
     """A player rolls a die again or banks the turn's points. A 1 loses them and the turn."""
 
-    def __init__(self) -> None:
-        self.observation_space = spaces.Box(0, GOAL + 6, (3,), np.int16)
+    def __init__(self, goal: int = 20) -> None:
+        self.goal = goal
+        self.observation_space = spaces.Box(0, goal + 6, (3,), np.int16)
         self.action_space = spaces.Discrete(2)
 
     def reset(self, *, seed: int | None = None, options: Any = None) -> tuple[Any, dict[str, Any]]:
@@ -34,7 +34,7 @@ class Pig(gymnasium.Env[Any, Any]):
             die = int(self.np_random.integers(1, 7))
             self.stake = 0 if die == 1 else self.stake + die
 
-        has_won = self.points[self.player] + self.stake >= GOAL
+        has_won = self.points[self.player] + self.stake >= self.goal
         if self.stake == 0:
             self.player = 1 - self.player
         observation, info = self._observe()
