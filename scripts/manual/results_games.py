@@ -46,7 +46,7 @@ def games_rows(runs: list[Run]) -> list[list[str]]:
     for seeds in _grouped(runs):
         points = [run["points"] for run in seeds]
         cells = [_percentages([x.get(name) for x in points]) for name in matches]
-        dynamics = dict.fromkeys(run.get("dynamics", run["agent"]) for run in seeds)
+        dynamics = dict.fromkeys(str(run.get("dynamics", run["agent"])) for run in seeds)
         rows.append([seeds[0]["task"], "; ".join(dynamics), *_method(seeds), *cells])
     return rows
 
