@@ -104,7 +104,8 @@ class Trial:
                 run = muzero.train(*command, callbacks=callbacks)
                 if was_asked_to_end():
                     raise SystemExit("the run was interrupted, so it has no result")
-        points = _points(run, _cpu_seconds() - start)
+        if not (points := _points(run, _cpu_seconds() - start)):
+            raise SystemExit("the budget ended before the first learner step; give a larger one")
 
         unfinished = self.run_dir / f"{TRAINED_FILE}.partial"
         unfinished.write_text(json.dumps({"settings": settings, "commit": commit, "curve": points}))
