@@ -46,7 +46,7 @@ def games_rows(runs: list[Run]) -> list[list[str]]:
     for seeds in _grouped(runs):
         points = [run["points"] for run in seeds]
         cells = [_percentages([x.get(name) for x in points]) for name in matches]
-        dynamics = dict.fromkeys(str(run.get("dynamics", run["agent"])) for run in seeds)
+        dynamics = dict.fromkeys(map(_dynamics, seeds))
         rows.append([seeds[0]["task"], "; ".join(dynamics), *_method(seeds), *cells])
     return rows
 
@@ -87,7 +87,7 @@ def controlled_rows(runs: list[Run], group: str) -> list[list[str]]:
     for game in tasks:
         verdicts = []
         for run in shown.get(game, []):
-            dynamics = str(run.get("dynamics", run["agent"]))
+            dynamics = _dynamics(run)
             # The separate controls search the learned model, so they say nothing about the rules.
             controls = run.get("controls", separate.get(game, {}) if dynamics == "learned" else {})
             cells, is_learned = _judged(run, controls)
@@ -131,6 +131,11 @@ def seats_rows(runs: list[Run]) -> list[list[str]]:
             results = "; ".join(_result(run, name) for run in seeds)
             rows.append([f"`{seeds[0]['task']}`", MEASURES[name], *_method(seeds), results])
     return rows
+
+
+def _dynamics(run: Run) -> str:
+    """Returns what the run searched at its end, or else the name of its agent."""
+    return str(run.get("dynamics", run["agent"]))
 
 
 def _percentages(points: list[float | None]) -> str:

@@ -64,8 +64,8 @@ def _against_best_response(goal: int, _: Trial, run: Run) -> Result:
 
 def _against_engine(trial: Trial, run: Run) -> Result:
     """Plays with the run's own number of simulations, as `muzero-evaluate` does."""
-    played = scoring.searched_matches(trial, run, trial.job.opponents or [ENGINE], None)
-    return played | {"dynamics": load_config(run.folder).search.dynamics}
+    opponents = trial.job.opponents or [ENGINE]
+    return scoring.searched_matches(trial, run, opponents, num_simulations=None)
 
 
 def _pig(goal: int) -> Task:

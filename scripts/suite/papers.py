@@ -61,7 +61,6 @@ def graded(trial: Trial, run: Run) -> Result:
     return scoring.searched_matches(trial, run, trial.job.opponents or [OPPONENT]) | {
         "mistakes": mean(each["search"]["mistake_rate"] for each in reports),
         "mistakes_without_search": mean(each["network"]["mistake_rate"] for each in reports),
-        "dynamics": config.search.dynamics,
     }
 
 

@@ -115,16 +115,20 @@ def searched_matches(
 ) -> Result:
     """Plays these opponents only with search, since one match takes minutes in shogi.
 
+    The result also says whether that search used the rules or the learned model.
+
     Args:
         num_simulations: None takes those of the run's evaluation.
     """
     from muzero.envs.registry import make_game
     from muzero.evaluation.evaluator import make_opponent
 
-    game = make_game(load_config(run.folder).env)
-    return totals(
-        {x: _match(run, make_opponent(x, game), trial.episodes, num_simulations) for x in names}
-    )
+    config = load_config(run.folder)
+    game = make_game(config.env)
+    played = {
+        x: _match(run, make_opponent(x, game), trial.episodes, num_simulations) for x in names
+    }
+    return totals(played) | {"dynamics": config.search.dynamics}
 
 
 def compiled_matches(trial: Trial, run: Run) -> Result:

@@ -93,11 +93,10 @@ def measure_controls(config: Config, games: int) -> Controls:
 
 def controlled_match(trial: Trial, run: Run) -> Result:
     """Plays the first opponent and the one that the controls select, or else the job's own."""
-    config = load_config(run.folder)
-    found: Result = {"dynamics": config.search.dynamics}
+    found: Result = {}
     opponents = trial.job.opponents
     if not opponents:
-        found["controls"] = measure_controls(config, trial.episodes)
+        found["controls"] = measure_controls(load_config(run.folder), trial.episodes)
         opponents = tuple(dict.fromkeys([LADDER[0], list(found["controls"])[-1]]))
     return scoring.searched_matches(trial, run, opponents) | found
 
