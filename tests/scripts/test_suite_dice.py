@@ -17,6 +17,10 @@ def test_always_rolling_is_perfect_in_a_short_game(chances_in_pig):
     assert sum(chances_in_pig(np.zeros((20, 20, 20), bool))) == pytest.approx(1.0, abs=1e-5)
 
 
+def test_always_rolling_wins_42_percent_in_the_game_to_fifty(chances_in_pig):
+    assert np.mean(chances_in_pig(np.zeros((50, 50, 50), bool))) == pytest.approx(0.42, abs=0.005)
+
+
 def test_banking_at_once_has_the_closed_form_in_a_game_to_three(chances_in_pig):
     # A roll of 3 or more wins. After a 2, the response rolls again, and wins with 5/6.
     response = 4 / 6 + 5 / 36
