@@ -28,6 +28,29 @@ ACTION_PATH: _Path = (MASK, "previous_action")
 """Marks the leaf for `env.previous_action`. No observation has it, since masks are not leaves."""
 
 
+class _Choices:
+    """Flattens a `MultiDiscrete` space. Gymnasium takes as long for that as a game for its step."""
+
+    def __init__(self, space: spaces.MultiDiscrete) -> None:
+        self._space = space
+        self._sizes = space.nvec.astype(np.int64).ravel()
+        self._offsets = self._sizes.cumsum() - self._sizes
+        self._length = spaces.flatdim(space)
+
+    def one_hot(self, value: Any) -> npt.NDArray[Any] | None:
+        """Returns None unless `value` is an array of the space, with its dtype."""
+        space = self._space
+        form = space.shape, space.dtype
+        if type(value) is not np.ndarray or (value.shape, value.dtype) != form:
+            return None
+        indices = np.subtract(value, space.start, dtype=np.int64).ravel()
+        if np.count_nonzero((indices < 0) | (indices >= self._sizes)):
+            return None
+        row = np.zeros(self._length, space.dtype)
+        row[self._offsets + indices] = 1
+        return row
+
+
 class GymFrames:
     """Converts observations of `space` to frames `[*F]`.
 
@@ -118,6 +141,9 @@ class GymFrames:
         if "normalization" in saved:
             with reading_interface():
                 self.normalizer = Normalizer(saved["normalization"], shape)
+        self._choices = {
+            path: _Choices(part) for path, part in leaves if type(part) is spaces.MultiDiscrete
+        }
         self._integers = range(0)
         if isinstance(space, spaces.Discrete) and only is not None:
             self._integers = range(int(space.start), int(space.start + space.n))
@@ -270,6 +296,8 @@ class GymFrames:
             if 0 <= (index := observation - int(part.start)) < len(one_hot):
                 one_hot[index] = 1
                 return one_hot
+        if path in self._choices and (row := self._choices[path].one_hot(observation)) is not None:
+            return row
         if not isinstance(part, spaces.Box):
             if not part.contains(observation):
                 raise ValueError(

@@ -189,3 +189,16 @@ def test_bounds_far_wider_than_the_observations_are_reported():
     dim = config(space=space, observation=np.full((7, 7, 3), 10, np.uint8))
     (problem,) = check_env(dim, num_steps=30)
     assert "no observation held more than 10, though the space allows 255" in problem
+
+
+@pytest.mark.parametrize("dtype", [np.int8, np.uint8, np.int64])
+def test_multi_discrete_observations_are_flattened_and_checked_as_by_gymnasium(dtype):
+    start = np.array([[0, 3], [1, 0]]) - 2 * (dtype != np.uint8)
+    space = spaces.MultiDiscrete([[100, 2], [90, 5]], dtype, seed=0, start=start)
+    for _ in range(20):
+        observation = space.sample()
+        np.testing.assert_array_equal(seen(space, observation), spaces.flatten(space, observation))
+    for offset in (-1, 2):
+        observation[0, 1] = start[0, 1] + offset
+        with pytest.raises(ValueError, match="which is not in MultiDiscrete"):
+            seen(space, observation)
