@@ -3,7 +3,7 @@
     python scripts/bench_suite.py standard --budget time --jobs 2
     python scripts/bench_suite.py Hopper Taxi --agents muzero no_model --seeds 1
     python scripts/bench_suite.py games --minutes 2 --agents rules --opponents rollout:100
-    python scripts/bench_suite.py held_out_games --minutes 10
+    python scripts/bench_suite.py fresh_games --minutes 10
     python scripts/bench_suite.py Quarto backgammon --agents muzero plain --minutes 10
     python scripts/bench_suite.py othello --minutes 4 16 64 256 --games 200
     python scripts/bench_suite.py othello --minutes 64 3to64 --games 200
@@ -16,9 +16,10 @@ scores against environment steps and time. `suite/tasks.py` defines the tasks an
 baselines and MiniGrid need the extra `suite`. The agent `random` scores both random play and the
 best constant action.
 
-In the groups `open_spiel`, `hard_games` and `held_out_games`, two controls select the opponent
-(`suite/yardstick.py`), unless `--opponents` names it. The agent `controls` measures only those. The
-agent `plain` is the plain learner, which then plays the other agents at equal time per move.
+In the groups `open_spiel`, `hard_games`, `held_out_games` and `fresh_games`, two controls select
+the opponent (`suite/yardstick.py`), unless `--opponents` names it. The agent `controls` measures
+only those. The agent `plain` is the plain learner, which then plays the other agents at equal time
+per move.
 
 With several budgets, each run of a two-player game also plays that of the budget before it. `3to64`
 trains for 3 minutes, and then resumes that run up to 64.

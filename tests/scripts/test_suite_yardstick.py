@@ -59,8 +59,9 @@ def test_first_move_exposes_an_opponent_that_does_not_block_lines(suite):
     assert points("connect_four") < suite.yardstick.WEAK_POINTS < 0.7 < points("gomoku(size=11)")
 
 
-def test_a_budget_runs_the_default_agent_once_on_each_held_out_game(suite):
-    jobs = suite.command.jobs_of(suite.command.parse(["held_out_games", "--minutes", "10"]))
+@pytest.mark.parametrize("group", ["held_out_games", "fresh_games"])
+def test_a_budget_runs_the_default_agent_once_on_each_held_out_game(suite, group):
+    jobs = suite.command.jobs_of(suite.command.parse([group, "--minutes", "10"]))
     assert [job[1:] for job in jobs] == [("muzero", "10min", 3, (), None, ())] * 10
     for job in jobs:
         settings = suite.tasks.TASKS[job.task].settings
