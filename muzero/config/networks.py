@@ -264,7 +264,7 @@ class ResNetConfig(NetworkConfig):
     """For the board network: add a learned count of material to the value."""
     line_size: int = limited(0, AT_LEAST_0)
     """For the board network: the hidden units of an MLP that reads the pieces in each row, column
-    and diagonal, and adds its outputs to the tower's inputs and to the value. 0 leaves it out.
+    and diagonal, and adds its outputs to the inputs of the tower. 0 leaves it out.
     """
     move_head: bool = False
     """For the board network: score a move by its square and its destination, instead of by a dense

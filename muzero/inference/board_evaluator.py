@@ -70,10 +70,11 @@ class BoardEvaluator(ModuleEvaluator):
         assert self._heads is not None and isinstance(self._tower, ToomCookTower)
         network = self._network
         position, player = network.observe(observation)
-        planes, scored = network.tower_inputs(position, player)
-        outputs = self._tower.blocks(planes)
+        outputs = self._tower.blocks(network.tower_inputs(position, player))
         features = outputs.reshape(len(outputs), -1, outputs.shape[3])
         policy, atoms = self._heads(features, player.numpy(), legal)
 
-        value = torch.from_numpy(atoms) + scored
+        value = torch.from_numpy(atoms)
+        if network.sums is not None:
+            value = value + network.sums(position)
         return RootOutput(policy, network.value_support.decode(value).numpy())

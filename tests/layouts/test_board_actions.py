@@ -90,10 +90,10 @@ def test_plane_sums_count_the_lead_in_pieces_and_a_score_once():
     position = torch.zeros(1, SIZE, 3)
     position[0, :4, 0] = 1.0
     position[0, 4, 1:] = 1.0
-    sums = PlaneSums(board)
+    sums = PlaneSums(board, 3)
     sums.weight.data = torch.tensor([2.0, 0.0, 5.0])  # the last plane belongs to neither side
-    assert sums(position).tolist() == [6.0]
+    assert sums(position).tolist() == [[-3.0, 0.0, 3.0]]
 
-    scores = PlaneSums(replace(board, entries=board.entries // SIZE, pools_numbers=True))
+    scores = PlaneSums(replace(board, entries=board.entries // SIZE, pools_numbers=True), 3)
     scores.weight = sums.weight
-    assert scores(torch.eye(3)[:1].expand(1, SIZE, 3)).tolist() == pytest.approx([2.0])
+    assert scores(torch.eye(3)[:1].expand(1, SIZE, 3))[0].tolist() == pytest.approx([-1, 0, 1])

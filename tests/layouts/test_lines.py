@@ -19,8 +19,7 @@ def test_each_square_gets_the_features_of_the_four_lines_through_it(height, widt
     torch.manual_seed(0)
     lines = Lines(height, width, num_planes=3, hidden_size=16)
     planes = torch.rand(5, height, width, 3)
-    player = torch.tensor([0, 1, 1, 0, 1])
-    assert not any(each.any() for each in lines(planes.flatten(1, 2), player))
+    assert not lines(planes.flatten(1, 2)).any()
     lines.output.reset_parameters()
 
     expected = torch.zeros(5, height, width, len(STEPS), 2)
@@ -33,25 +32,7 @@ def test_each_square_gets_the_features_of_the_four_lines_through_it(height, widt
             hidden = lines.hidden(2 * sum(pieces) / max(height, width) ** 0.5).relu()
             expected[:, row, column, index] = lines.output(hidden)
     assert expected.std() > 0.01
-    features, _ = lines(planes.flatten(1, 2), player)
-    torch.testing.assert_close(features, expected.flatten(1, 2).flatten(2))
-
-
-def test_the_score_learns_that_one_player_has_the_rows_and_the_other_the_columns():
-    """Each line pays for its pairs of equal cards, and the mover's lead is the target."""
-    torch.manual_seed(0)
-    lines = Lines(4, 4, num_planes=5, hidden_size=32)
-    optimizer = torch.optim.Adam(lines.parameters(), 0.015)
-    for _ in range(300):
-        cards = torch.eye(5)[torch.randint(5, (64, 4, 4))]
-        player = torch.randint(2, (64,))
-        rows, columns = (cards.sum(axis).square().sum((1, 2)) / 8 for axis in (2, 1))
-        lead = (rows - columns) * (1 - 2 * player)
-        loss = (lines(cards.flatten(1, 2), player)[1] - lead).square().mean()
-        optimizer.zero_grad()
-        loss.backward()
-        optimizer.step()
-    assert loss < 0.1 * lead.var()
+    torch.testing.assert_close(lines(planes.flatten(1, 2)), expected.flatten(1, 2).flatten(2))
 
 
 @pytest.mark.medium

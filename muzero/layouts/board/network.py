@@ -85,25 +85,27 @@ class SquareTower(AdaptedTower):
 
 
 class PlaneSums(nn.Module):
-    """Scores the mover's lead in each plane: a material count with learned weights."""
+    """Shifts the value by the mover's lead in each plane: a material count with learned weights."""
 
     opposite: Tensor
     units: Tensor
+    slopes: Tensor
 
-    def __init__(self, board: Board) -> None:
+    def __init__(self, board: Board, num_atoms: int) -> None:
         super().__init__()
         opposite = board.handover[:: board.num_cells] // board.num_cells
         units = torch.ones(board.num_planes)
         units[torch.tensor(board.is_number)] = 1.0 / board.num_cells
         self.register_buffer("opposite", torch.tensor(opposite), persistent=False)
         self.register_buffer("units", units, persistent=False)
+        self.register_buffer("slopes", torch.linspace(-0.5, 0.5, num_atoms), persistent=False)
         self.weight = nn.Parameter(torch.zeros(board.num_planes))
 
     def forward(self, position: Tensor) -> Tensor:
-        """Returns the scores `[B]`."""
+        """Returns a term for the logits of the value's atoms."""
         sums = position.sum(1)[:, : len(self.units)] * self.units
         lead = (sums - sums.index_select(1, self.opposite)).clamp(-MAX_LEAD, MAX_LEAD)
-        return (lead * self.weight).sum(1)
+        return (lead * self.weight).sum(1, keepdim=True) * self.slopes
 
 
 class Encoding(NamedTuple):
@@ -136,7 +138,6 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
     """
 
     gains: Tensor
-    slopes: Tensor
 
     def __init__(
         self,
@@ -196,9 +197,7 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
         self.legal_anywhere = None
         if pooled_legality:
             self.legal_anywhere = zero_init(nn.Linear(channels, board.num_square_options))
-        slopes = torch.linspace(-0.5, 0.5, value_support.size)
-        self.register_buffer("slopes", slopes, persistent=False)
-        self.sums = PlaneSums(board) if plane_sums else None
+        self.sums = PlaneSums(board, value_support.size) if plane_sums else None
         self.policy_moves = MoveHead(board, channels) if move_head else None
         self.legal_moves = MoveHead(board, channels) if move_head else None
         self.lines = Lines(*self._board, num_planes + 2, line_size) if line_size else None
@@ -239,28 +238,18 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
         seen = self.encode(position, player)
         return self.policy_logits(seen), seen.value
 
-    def tower_inputs(self, position: Tensor, player: Tensor) -> tuple[Tensor, Tensor]:
-        """Computes what comes before the tower.
-
-        Returns:
-            `[B, I, H, W]` the planes, the player, a 1, and any features of the lines.
-            `[B, S_v]` a term of the value's logits, from the scores of the planes and the lines.
-        """
+    def tower_inputs(self, position: Tensor, player: Tensor) -> Tensor:
+        """Returns `[B, I, H, W]`: the planes, the player, a 1, and any features of the lines."""
         side = player.to(position.dtype)[:, None, None].expand(-1, position.shape[1], 1)
         # The plane of ones tells empty squares from the padding.
         planes = torch.cat((position, side, torch.ones_like(side)), 2) * self.gains
-
-        score = torch.zeros_like(side[:, 0, 0]) if self.sums is None else self.sums(position)
         if self.lines is not None:
-            features, line_score = self.lines(planes, player)
-            planes = torch.cat((planes, features), 2)
-            score = score + line_score
-        return to_image(planes, self._board), score[:, None] * self.slopes
+            planes = torch.cat((planes, self.lines(planes)), 2)
+        return to_image(planes, self._board)
 
     def encode(self, position: Tensor, player: Tensor) -> Encoding:
         """Computes everything whose size does not depend on the number of actions."""
-        planes, scored = self.tower_inputs(position, player)
-        features, dense = self.tower(planes)
+        features, dense = self.tower(self.tower_inputs(position, player))
         largest = features.amax(1)
         if self.pooled is None:
             overall = SQUARE_GAIN / 4 * self.anywhere(largest)
@@ -271,7 +260,8 @@ class BoardNetwork(CategoricalNetwork, LayoutNetwork):
         policy, legal, scalars = dense.split(self._parts, 1)
 
         value, reward, end = (scalars + overall).split(self._scalars, 1)
-        value = value + scored
+        if self.sums is not None:
+            value = value + self.sums(position)
         end = RULE_GAIN * end[:, 0]
         return Encoding(position, player, features, largest, policy, legal, value, reward, end)
 
