@@ -13,6 +13,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import hydra
+from hydra._internal import utils as hydra_utils
 from hydra._internal.config_loader_impl import ConfigLoaderImpl
 from hydra.core.hydra_config import HydraConfig
 from hydra.types import RunMode
@@ -159,12 +160,15 @@ def hydra_main(
 @contextmanager
 def _interruptible_composition() -> Iterator[None]:
     """Keeps Hydra from printing the errors that Ctrl-C causes in the middle of a composition."""
-    original = ConfigLoaderImpl._load_configuration
+    original, report = ConfigLoaderImpl._load_configuration, hydra_utils.run_and_report
+    # Hydra also reads config files before it composes, while it parses the overrides.
+    hydra_utils.run_and_report = lambda func: report(plain_interrupt()(func))
     ConfigLoaderImpl._load_configuration = plain_interrupt()(original)  # type: ignore[method-assign]
     try:
         yield
     finally:
         ConfigLoaderImpl._load_configuration = original  # type: ignore[method-assign]
+        hydra_utils.run_and_report = report
 
 
 @contextmanager

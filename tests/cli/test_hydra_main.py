@@ -309,6 +309,35 @@ with reporting_errors(), exit_on_interrupt():
     assert (done.returncode, done.stderr) == (130, "stopped\n")
 
 
+def test_ctrl_c_while_hydra_parses_the_overrides_is_not_an_unreadable_file(tmp_path: Path) -> None:
+    code = """
+import signal, sys
+from omegaconf.errors import OmegaConfBaseException
+from muzero.cli.command import reporting_errors
+from muzero.cli.hydra_main import hydra_main
+from muzero.config import sources
+signal.signal(signal.SIGINT, signal.default_int_handler)  # a job in the background ignores it
+load = sources._loaded
+def interrupted(text):
+    frame = sys._getframe()
+    while frame and frame.f_code.co_name != "parse_overrides":
+        frame = frame.f_back
+    try:
+        if frame:
+            signal.raise_signal(signal.SIGINT)
+    except KeyboardInterrupt:
+        raise OmegaConfBaseException("failed while cleaning up")
+    return load(text)
+sources._loaded = interrupted
+with reporting_errors():
+    hydra_main(print, ["seed=1"])
+"""
+    done = subprocess.run(
+        [sys.executable, "-c", code], cwd=tmp_path, capture_output=True, text=True
+    )
+    assert (done.returncode, done.stderr) == (130, "stopped\n")
+
+
 @pytest.mark.parametrize(
     "seconds", [1.0, *(pytest.param(s, marks=pytest.mark.slow) for s in (0.1, 2.5))]
 )
