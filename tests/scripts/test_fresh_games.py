@@ -20,6 +20,7 @@ from scripts.suite.fresh import (
     sim,
     thats_my_fish,
 )
+from tests.scripts.game_moves import legal, play, started
 
 GAMES = (
     bagh_chal.BaghChal,
@@ -33,23 +34,6 @@ GAMES = (
     sim.Sim,
     thats_my_fish.ThatsMyFish,
 )
-
-
-def started(game):
-    env = game()
-    env.reset(seed=0)
-    return env
-
-
-def legal(info):
-    return np.flatnonzero(info["action_mask"]).tolist()
-
-
-def play(env, actions):
-    """Returns the reward, the termination flag and the info of the last action."""
-    for action in actions:
-        _, reward, is_over, _, info = env.step(action)
-    return reward, is_over, info
 
 
 def random_game(env, seed):

@@ -8,6 +8,7 @@ from scripts.suite.held_out.cribbage_squares import CribbageSquares, hand_score
 from scripts.suite.held_out.knucklebones import Knucklebones, score
 from scripts.suite.held_out.martian_dice import MartianDice
 from scripts.suite.held_out.paper_soccer import PaperSoccer
+from tests.scripts.game_moves import legal, play, started
 
 GAMES = (
     ur.Ur,
@@ -21,23 +22,6 @@ GAMES = (
     konane.Konane,
     brandubh.Brandubh,
 )
-
-
-def started(game):
-    env = game()
-    env.reset(seed=0)
-    return env
-
-
-def legal(info):
-    return np.flatnonzero(info["action_mask"]).tolist()
-
-
-def play(env, actions):
-    """Returns the reward, the termination flag and the info of the last action."""
-    for action in actions:
-        _, reward, is_over, _, info = env.step(action)
-    return reward, is_over, info
 
 
 def random_game(env, seed):
