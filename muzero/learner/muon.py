@@ -14,6 +14,8 @@ from torch import Tensor
 MOMENTUM, NUM_ITERATIONS = 0.9, 4
 COEFFICIENTS = 3.4445, -4.775, 2.0315
 """Of the polynomial that moves all singular values toward 1."""
+WIDE_RATIO = 1.5
+"""Above this ratio of its sides, a matrix takes fewer operations in `_iterate_on_gram`."""
 UPDATE_SIZE = 0.33
 """Root mean square of an update at a learning rate of 1, near Adam's (Liu et al., 2025)."""
 
@@ -62,10 +64,33 @@ class Muon(torch.optim.AdamW):
 
 def orthogonalize(matrices: Tensor) -> Tensor:
     """Moves the singular values of `[n, rows, columns]` toward 1 (Newton-Schulz iteration)."""
-    is_tall, (a, b, c) = matrices.shape[1] > matrices.shape[2], COEFFICIENTS
+    is_tall = matrices.shape[1] > matrices.shape[2]
     x = matrices.mT if is_tall else matrices
     x = x / (torch.linalg.vector_norm(x, dim=(1, 2), keepdim=True) + 1e-12)
-    for _ in range(NUM_ITERATIONS):
-        gram = x @ x.mT
-        x = x.baddbmm(gram.baddbmm(gram, gram, beta=b, alpha=c), x, beta=a)
+    x = (_iterate_on_gram if x.shape[2] > WIDE_RATIO * x.shape[1] else _iterate)(x)
     return x.mT if is_tall else x
+
+
+def _iterate(x: Tensor) -> Tensor:
+    for _ in range(NUM_ITERATIONS):
+        x = _factor(x @ x.mT) @ x
+    return x
+
+
+def _iterate_on_gram(x: Tensor) -> Tensor:
+    """Computes the same with only two matrix multiplications along the longer side."""
+    gram = x @ x.mT
+    total = factor = _factor(gram)
+    for _ in range(NUM_ITERATIONS - 1):
+        gram = factor @ gram @ factor
+        factor = _factor(gram)
+        total = factor @ total
+    return total @ x
+
+
+def _factor(gram: Tensor) -> Tensor:
+    """Returns the symmetric matrices by which one iteration multiplies `x`, given `x @ x.mT`."""
+    a, b, c = COEFFICIENTS
+    factor = gram.baddbmm(gram, gram, beta=b, alpha=c)
+    factor.diagonal(dim1=1, dim2=2).add_(a)
+    return factor

@@ -164,6 +164,20 @@ def test_orthogonalization_keeps_the_singular_vectors(shape):
     assert core.diag().min() > 0.65 and core.diag().max() < 1.25
 
 
+@pytest.mark.parametrize("shape", [(16, 16), (16, 24), (32, 288), (600, 32)])
+@pytest.mark.parametrize("smallest", [1.0, 1e-3, 1e-12])
+def test_orthogonalization_applies_its_polynomial_to_each_singular_value(shape, smallest):
+    matrix = torch.randn(shape, generator=torch.Generator().manual_seed(0)).double()
+    left, _, right = torch.linalg.svd(matrix, full_matrices=False)
+    values = torch.tensor(np.geomspace(1.0, smallest, min(shape)))
+    found = orthogonalize((left * values @ right).float()[None])[0]
+
+    values /= values.norm()
+    for _ in range(4):
+        values = 3.4445 * values - 4.775 * values**3 + 2.0315 * values**5
+    assert torch.linalg.matrix_norm(found - left * values @ right, 2) < 2e-3
+
+
 def test_muon_skips_a_step_without_a_trace():
     def train(gradients):
         torch.manual_seed(0)
