@@ -231,7 +231,8 @@ class SelfPlayConfig:
     model_check_fraction: float = limited(0.0, FRACTION)
     """In a two-player game: the network evaluations per simulation that [measure the learned
     model](metrics.md#model) on new positions. After a million simulations, their number grows only
-    with the square root of the search's. 0 disables that; a new run chooses 0.15.
+    with the square root of the search's. While a run has switched to its model, it makes a quarter
+    as many. 0 disables the measurement; a new run chooses 0.15.
     """
     allow_misreading: bool = False
     """Continue with a warning if a grid or a board reads a cell's value as another one, because

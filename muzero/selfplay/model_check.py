@@ -32,6 +32,9 @@ EARLY_SIMULATIONS = 1_000_000
 search's, because a model changes ever more slowly."""
 ENDINGS_CHECKED = 0.25
 """The fraction of steps whose final moves are checked. Few other positions have a winning move."""
+PASSED_FACTOR = 4
+"""A model that has passed its test is checked this many times less often. It seldom gets worse,
+whereas a search with the rules waits for the next judgement."""
 
 
 class Results(NamedTuple):
@@ -61,6 +64,7 @@ class ModelCheck:
         fraction: Its network evaluations for each of the search's early simulations.
         needs_legal: Whether the agent's search takes the best of all moves that seem legal. No
             prior then protects it from an illegal move, and those often look best.
+        has_passed: Whether the run has switched to this model; see `PASSED_FACTOR`.
     """
 
     def __init__(
@@ -72,6 +76,7 @@ class ModelCheck:
         has_chance: bool,
         fraction: float,
         needs_legal: bool = False,
+        has_passed: bool = False,
     ) -> None:
         self._env = env
         self._model = model
@@ -79,6 +84,8 @@ class ModelCheck:
         self._has_chance = has_chance
         self._fraction = fraction
         self._needs_legal = needs_legal
+        # A smaller fraction would suspend the checks until it had paid for the earlier ones.
+        self._work_factor = PASSED_FACTOR if has_passed else 1
 
     def before_step(self, turn: Turn) -> None:
         """Tries all legal moves of some of the positions, if a check is due."""
@@ -92,7 +99,7 @@ class ModelCheck:
         work = (1 + num_samples * num_draws) * turn.step.legal[rows].sum(axis=1).cumsum()
         rows = rows[: np.searchsorted(work, MOST_EVALUATIONS) + 1]
         totals.checked_positions += len(rows)
-        totals.check_work += int(work[len(rows) - 1])
+        totals.check_work += self._work_factor * int(work[len(rows) - 1])
 
         observation, legal = turn.observation[rows], turn.step.legal[rows]
         position, action = np.nonzero(legal)
@@ -113,7 +120,8 @@ class ModelCheck:
         is_checked = turn.is_sampled & ~after.truncated
         if not is_sample:
             is_checked &= after.terminated & (not self._has_chance)
-            if not is_checked.any() or _generator(totals).random() >= ENDINGS_CHECKED:
+            fraction = ENDINGS_CHECKED / self._work_factor
+            if not is_checked.any() or _generator(totals).random() >= fraction:
                 return
         rows = np.flatnonzero(is_checked)
         if len(rows) == 0:

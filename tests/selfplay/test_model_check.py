@@ -140,6 +140,12 @@ def test_the_work_is_a_fraction_of_the_search():
     assert 0.2 * totals.simulations <= totals.check_work < 0.2 * totals.simulations + one_check
 
 
+def test_a_model_that_has_passed_is_checked_a_quarter_as_often():
+    usual, passed = (measured("tic_tac_toe", fraction=0.5, has_passed=x) for x in (False, True))
+    assert passed.checked_positions == pytest.approx(usual.checked_positions / 4, abs=NUM_GAMES)
+    assert passed.checked_positions > NUM_GAMES
+
+
 def test_the_work_slows_down_after_the_early_simulations(monkeypatch):
     monkeypatch.setattr(model_check, "EARLY_SIMULATIONS", 24 * 10 * NUM_GAMES // 16)
     totals = measured("tic_tac_toe")

@@ -75,6 +75,7 @@ def make_model_check(
         has_chance=has_chance(config),
         fraction=config.selfplay.model_check_fraction,
         needs_legal=deepens_in_model(config, env.spec),
+        has_passed=config.search.switches_dynamics and config.search.dynamics == "learned",
     )
 
 
