@@ -31,7 +31,8 @@ class Array(NamedTuple):
     """Its indices among the numbers of a frame: `[C, H, W]`, or `[n]` if it has no two axes."""
     codes: tuple[float, ...] | None
     """The values that its space allows, as a frame shows them; None if they are many."""
-    is_one_hot: bool = False
+    groups: tuple[int, ...] = ()
+    """If it stores each value as a one-hot group, the sizes of those, in their stored order."""
     unit: float | None = None
     """The step in a frame between two integers of its space, if all entries have the same one."""
     channels_last: bool | None = None
@@ -55,9 +56,8 @@ def arrays_of(config: GymConfig) -> list[Array]:
             own = entries.ravel() - first
             count = _num_codes(space) if converter.normalizer is None else None
             codes = count and tuple(np.linspace(low[own].min(), high[own].max(), count).tolist())
-            is_one_hot = entries.size != prod(space.shape or ())
             unit = _unit(space, high[own] - low[own]) if converter.normalizer is None else None
-            arrays.append(Array(entries, codes or None, is_one_hot, unit, is_last))
+            arrays.append(Array(entries, codes or None, _groups(space), unit, is_last))
             start += entries.size
     return arrays
 
@@ -74,6 +74,14 @@ def _indices(space: Any, frame_shape: tuple[int, ...] | None) -> IndexArray:
     if len(shape) == 3 and frame_shape is None and shape[2] < min(shape[:2]):
         return indices.reshape(shape).transpose(2, 0, 1)
     return indices.reshape(-1, *shape[-2:]) if len(shape) > 1 and min(shape[-2:]) > 1 else indices
+
+
+def _groups(space: Any) -> tuple[int, ...]:
+    from gymnasium import spaces
+
+    if isinstance(space, spaces.Discrete):
+        return (int(space.n),)
+    return tuple(space.nvec.ravel().tolist()) if isinstance(space, spaces.MultiDiscrete) else ()
 
 
 def _num_codes(space: Any) -> int | None:
@@ -131,6 +139,24 @@ def folded(vector: IndexArray) -> Iterator[IndexArray]:
             yield board.reshape(count, height, width)
             if count > 1:
                 yield board.reshape(height, width, count).transpose(2, 0, 1)
+
+
+def keeps_values(channels: IndexArray, arrays: Sequence[Array]) -> bool:
+    """Returns whether `channels` `[C, H, W]` leave each one-hot value of `arrays` whole.
+
+    Such a value is what one square holds, or the square on which one piece stands. Spread in any
+    other way, its codes would pass for neighboring squares.
+    """
+    flat = channels.reshape(len(channels), -1)
+    board = flat[(flat != flat[:, :1]).any(1)]
+    for array in (each for each in arrays if each.groups):
+        for group in np.split(np.sort(array.entries, None), np.cumsum(array.groups)[:-1]):
+            planes, squares = np.nonzero(np.isin(board, group))
+            is_content = len(squares) == len(group) and np.ptp(squares) == 0
+            is_place = len(squares) == board.shape[1] and np.ptp(planes) == 0
+            if len(squares) and not (is_content or is_place):
+                return False
+    return True
 
 
 def paired(distances: FloatArray, can_swap: BoolArray) -> IndexArray:

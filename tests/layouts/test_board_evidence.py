@@ -8,7 +8,9 @@ import pytest
 from muzero.config.compose import compose
 from muzero.envs.registry import describe_env
 from muzero.envs.task.probe import Probe
+from muzero.layouts.arrays import Array, keeps_values
 from muzero.layouts.board.action_layouts import ActionLayout, Moves, with_reliable_squares
+from muzero.layouts.board.planes import with_constants
 from tests.own_games.games import id_of
 from tests.own_games.lists import command
 
@@ -81,6 +83,32 @@ def test_a_board_with_two_axes_and_moves_on_its_squares_is_certain(game):
     task = task_of(*(("env=open_spiel", f"env.game={game}") if game.islower() else own))
     assert (task.layout, task.hypothesis) == ("board", None)
     assert task.found.num_unplaced_actions == (game in ("othello", "'go(board_size=5)'"))
+
+
+@pytest.mark.parametrize(
+    ("groups", "channels", "is_kept"),
+    [
+        ((3,) * 9, np.arange(27).reshape(3, 3, 3).transpose(2, 0, 1), True),
+        ((3,) * 9, np.arange(27).reshape(3, 3, 3), False),
+        ((9, 9, 9), np.arange(27).reshape(3, 3, 3), True),
+        ((9, 9, 9), np.arange(27).reshape(3, 3, 3).transpose(1, 0, 2), False),
+        ((9, 9, 2), with_constants(np.arange(18).reshape(2, 3, 3), 20), True),
+        (
+            (2,) * 10,
+            with_constants(np.arange(1, 19).reshape(3, 3, 2).transpose(2, 0, 1), 20),
+            False,
+        ),
+    ],
+)
+def test_a_one_hot_value_is_the_content_of_a_square_or_a_whole_plane(groups, channels, is_kept):
+    assert keeps_values(channels, [Array(np.arange(sum(groups)), (0.0, 1.0), groups)]) == is_kept
+
+
+@pytest.mark.medium
+def test_a_list_of_codes_is_folded_by_its_values_and_not_by_their_encoding():
+    assert task_of(*command("Coded")).found.summary == "a board of 6x6 squares"
+    strip = task_of(*command("Strip"))
+    assert (strip.layout, strip.hypothesis) == ("counts", None)
 
 
 @pytest.mark.medium

@@ -111,7 +111,28 @@ class Table(Draft):
         return {"hands": self.hands.copy(), "taken": np.array(self.hands.sum(), np.int8)}
 
 
-for each in (Choices, Row, Draft, Shuffled, Table):
+class Coded(Row):
+    """Each square is a choice among three codes, which is stored as a one-hot group."""
+
+    observation_space = spaces.MultiDiscrete([3] * 36)
+
+    def see(self):
+        return self.board.astype(np.int64) + 1
+
+
+class Strip(Coded):
+    """Only 21 squares are shown. They form no board, although their 63 numbers would fill 7x9."""
+
+    observation_space = spaces.MultiDiscrete([3] * 21)
+
+    def moves(self):
+        return [square for square in super().moves() if square < 21]
+
+    def see(self):
+        return super().see()[:21]
+
+
+for each in (Choices, Row, Draft, Shuffled, Table, Coded, Strip):
     gymnasium.register(f"Lists{each.__name__}-v0", each)
 
 

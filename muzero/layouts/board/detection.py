@@ -23,7 +23,14 @@ from muzero.envs.task.declaration import declaration
 from muzero.envs.task.detection import Sample
 from muzero.envs.task.games import Games, play_games, with_rare_actions
 from muzero.envs.task.passes import hides_state, passes_to_end
-from muzero.layouts.arrays import CLEARLY_LESS, MAX_FLAT_SIDE, MIN_SIDE, aligned, arrays_of
+from muzero.layouts.arrays import (
+    CLEARLY_LESS,
+    MAX_FLAT_SIDE,
+    MIN_SIDE,
+    aligned,
+    arrays_of,
+    keeps_values,
+)
 from muzero.layouts.base import Hypothesis, Match
 from muzero.layouts.board import action_layouts
 from muzero.layouts.board.action_layouts import ActionLayout, Moves
@@ -206,6 +213,8 @@ def _readings(sample: Sample) -> _Readings:
         if len(arrays) == 1 and not has_axes:  # these include boards whose actions are columns
             usual = list(arrangements(spec.frame_shape, spec.num_actions))
             shapes = usual + [x for x in shapes if not any(np.array_equal(x, y) for y in usual)]
+    if is_folded:
+        shapes = [each for each in shapes if keeps_values(each, arrays)]
     if declared is not None and not (has_axes and shapes):
         raise ValueError(
             f"{config.name}: {action_layouts.ATTRIBUTE} needs an observation with an array of at "

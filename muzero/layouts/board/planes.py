@@ -54,11 +54,13 @@ class Planes(NamedTuple):
 
     def read(self, frames: FloatArray) -> FloatArray:
         """Maps frames `[T, F]` to `[T, P, N]`."""
-        values = np.pad(frames, ((0, 0), (0, 1)))[:, self.entries]
-        levels = np.rint(self.levels * LEVEL_STEPS)
-        matches = (np.rint(values * LEVEL_STEPS)[..., None] == levels[:, None]).any(-1)
-        marks = self.is_binary & ~np.isnan(self.levels).all(-1)
-        return np.where(marks[:, None], matches, values * ~matches).astype(np.float32)
+        boards = np.pad(frames, ((0, 0), (0, 1))).astype(np.float32).take(self.entries, 1)
+        for plane in np.flatnonzero(~np.isnan(self.levels).all(-1)):
+            values = boards[:, plane]
+            levels = np.rint(self.levels[plane] * LEVEL_STEPS)
+            matches = (np.rint(values * LEVEL_STEPS)[..., None] == levels).any(-1)
+            boards[:, plane] = matches if self.is_binary[plane] else values * ~matches
+        return boards
 
 
 class Mirror(NamedTuple):
@@ -74,7 +76,7 @@ class Mirror(NamedTuple):
 
     def apply(self, boards: npt.NDArray[np.generic]) -> npt.NDArray[np.generic]:
         """Permutes `[..., P, N]`."""
-        return boards[..., self.planes, :][..., self.squares]
+        return boards.take(self.planes, -2).take(self.squares, -1)
 
     def then(self, other: "Mirror") -> "Mirror":
         """Returns the mirror that applies this one and then `other`. The two must commute."""

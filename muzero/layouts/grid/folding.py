@@ -26,7 +26,7 @@ def foldings(env: EnvConfig, spec: EnvSpec) -> list[IndexArray]:
     """Returns the ways to arrange the longest vector of codes as `[C, H, W]`."""
     if not (isinstance(env, GymConfig) and is_vector(spec)):
         return []
-    vectors = [x.entries.ravel() for x in arrays_of(env) if x.codes and not x.is_one_hot]
+    vectors = [x.entries.ravel() for x in arrays_of(env) if x.codes and not x.groups]
     return list(folded(max(vectors, key=len))) if vectors else []
 
 
