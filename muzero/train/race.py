@@ -48,7 +48,9 @@ MAX_MINUTES, MAX_STEPS = 60.0, 25_000
 NUM_GAMES, FIRST_POSITIONS = 32, 256
 """With the usual numbers, a game in Python could take the whole race to fill the buffer."""
 LEAST_STEPS = 20
-"""A contender with fewer learner steps, as in a very slow game, shows nothing."""
+"""A contender with fewer learner steps shows nothing, and would hardly learn in the whole run."""
+CLEARLY_FASTER = 2
+"""Such a contender loses to one that has enough steps, and at least this many times its own."""
 POINTS_TO_KEEP, POINTS_TO_ADOPT = 0.45, 0.55
 """What the hypothesis needs if it is the likelier layout, and if it is not. A tie changes nothing,
 since a small network starts faster but need not stay ahead.
@@ -121,26 +123,33 @@ def race(resolver: Resolver, config: Config) -> Config:
         needed = POINTS_TO_ADOPT
         if hypothesis.layout == default:
             needed = POINTS_WITH_SYMMETRIES if first.builder.spec.symmetries else POINTS_TO_KEEP
-        points, num_games = _match(first, second, needed)
+        steps = {name: each.num_steps for name, each in contenders.items()}
+        has_learned = min(steps.values()) >= LEAST_STEPS
+        points, num_games = _match(first, second, needed) if has_learned else (None, 0)
     if guard.failure:
         logger.warning("The run uses %s without a race, because %s", default, guard.failure)
         return config
-    winner = hypothesis.layout if points >= needed else hypothesis.rival
-    outcome = f"and needed {needed:.0%}"
-    if min(first.num_steps, second.num_steps) < LEAST_STEPS:
-        winner, outcome = default, "but so few steps show nothing"
+
+    own, rival = (f"{name} ({steps[name]:,} learner steps)" for name in hypothesis[:2])
+    if points is None:
+        is_faster = steps[other] >= max(LEAST_STEPS, CLEARLY_FASTER * steps[default])
+        winner = other if is_faster else default
+        reason = f"{winner} is {'much faster' if is_faster else 'the default'}"
+        outcome = f"{own} and {rival} did not both learn enough for a match, and {reason}"
+    else:
+        winner = hypothesis.layout if points >= needed else hypothesis.rival
+        outcome = (
+            f"{own} took {points:.0%} of the points of {num_games} games against {rival}, and "
+            f"needed {needed:.0%}"
+        )
     if winner != default:
         config = replace(resolver.complete(resolver.adapt_again(winner)), run_dir=config.run_dir)
 
     result = {
-        "summary": (
-            f"The run uses {winner}: {hypothesis.layout} ({first.num_steps:,} learner steps) took "
-            f"{points:.0%} of the points of {num_games} games against {hypothesis.rival} "
-            f"({second.num_steps:,} learner steps), {outcome}."
-        ),
+        "summary": f"The run uses {winner}: {outcome}.",
         "points": points,
         "games": num_games,
-        "learner_steps": {name: each.num_steps for name, each in contenders.items()},
+        "learner_steps": steps,
     }
     if (minutes := config.runtime.minutes) is not None:
         result["minutes"] = round(min((working_seconds() - start) / 60.0, minutes / 2), 2)

@@ -103,6 +103,27 @@ def test_a_narrow_lead_does_not_cost_a_likely_board(monkeypatch, tmp_path, name,
 
 
 @pytest.mark.usefixtures("tiny_race")
+@pytest.mark.parametrize(
+    ("board", "counts", "winner"),
+    [(10, 45, "counts"), (19, 30, "board"), (2, 19, "board"), (45, 10, "board")],
+)
+def test_a_layout_too_slow_to_learn_loses_to_a_much_faster_one(
+    monkeypatch, tmp_path, board, counts, winner
+):
+    def trained(name, config):
+        builder = Builder.of(config)
+        steps = {"board": board, "counts": counts}[name]
+        return race.Contender(builder, builder.network().state_dict(), steps)
+
+    monkeypatch.setattr(race, "LEAST_STEPS", 20)
+    monkeypatch.setattr(race, "_train", trained)
+    monkeypatch.setattr(race, "_match", None)
+    env = train(tmp_path, "Draft", "learner.num_steps=4").env
+    assert saved_layout(env).name == winner
+    assert "did not both learn enough" in saved_interface(env)[RACE]["summary"]
+
+
+@pytest.mark.usefixtures("tiny_race")
 def test_the_run_continues_from_the_winner_and_records_the_race(monkeypatch, tmp_path):
     with_points(monkeypatch, 0.25)
     weights = []
