@@ -68,7 +68,7 @@ KEY = ("budget", "task", "agent", "seed")
 MEASURED = ("score", "score_without_search", "solved", "env_steps", "seconds", "points", *MEASURES)
 MEASURED += ("mistakes", "mistakes_without_search")
 MEASURED += ("score_of_solve", "score_of_constant", "best_score")
-MEASURED += ("seconds_per_episode", "median_simulations", "dynamics", "controls")
+MEASURED += ("seconds_per_episode", "median_simulations", "dynamics", "controls", "model_points")
 MEASURED += tuple(name.replace("mean_return", "standard_error") for name in MEASURES)
 Run = dict[str, Any]
 

@@ -8,12 +8,14 @@ from pathlib import Path
 
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.downloaded import MARKER, is_downloaded
+from muzero.config.dynamics import use_dynamics
 from muzero.config.store import CONFIG_FILE, load_config, save_changes
 from muzero.host.durable import replace_file
 from muzero.report.agent_card import CARD, make_card
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import (
     acting_weights,
+    dynamics_of,
     follow_checkpoint,
     load_config_for_inference,
     open_checkpoint,
@@ -105,6 +107,8 @@ def export_agent(
         replace_file(folder / CONFIG_FILE, (source / CONFIG_FILE).read_bytes())
         config = load_config(source)
         follow_checkpoint(config, saved, trains=True)  # the run may have switched or grown since
+        if config.search.switches_dynamics:
+            use_dynamics(config.search, dynamics_of(saved) or config.search.dynamics)
         save_changes(config, folder, saved.step)
         acting_weights(open_checkpoint(folder))  # compares the written files with their digests
     return Export(folder, saved.step, source)

@@ -17,7 +17,7 @@ from muzero.config.schema import Config
 from muzero.config.store import history, load_config, plain_settings
 from muzero.envs.named_objects import is_anonymous
 from muzero.metrics.file import Row, iterate_rows
-from muzero.report.dynamics import changes_of, described_use
+from muzero.report.dynamics import ModelMatch, changes_of, described_use
 from muzero.report.results import result_tables
 
 CARD = "README.md"
@@ -91,7 +91,9 @@ def _dynamics(run_dir: Path, learner_step: int) -> Iterator[str]:
         return
     yield from ("## The rules and the learned model", "", described_use(changes, learner_step), "")
     yield from (*(f"- {change}" for change in changes), "")
-    if changes[-1].dynamics == "rules":
+    if match := ModelMatch.of(run_dir, learner_step):
+        yield from (str(match), "")
+    if (match or changes[-1]).dynamics == "rules":
         yield (
             "The agent searches the rules if it gets the state of the game, as in "
             "`agent.choose(observation, info, env=env)`. Otherwise it searches its learned model, "

@@ -11,6 +11,7 @@ from muzero.metrics.table import MetricsTable
 from muzero.selfplay.model_errors import ErrorRates
 
 CHANGES_FILE = "dynamics.json"
+MATCH_FILE = "model_match.json"
 NAMES = {"learned": "the learned model", "rules": "the rules"}
 
 
@@ -34,6 +35,46 @@ class Change(NamedTuple):
     def from_json(cls, saved: dict[str, object]) -> "Change":
         """Restores the result of `to_json`."""
         return cls(**saved | {"rates": ErrorRates(**saved["rates"])})  # type: ignore[arg-type]
+
+
+class ModelMatch(NamedTuple):
+    """The match between a checkpoint's search in its learned model and its search in the rules."""
+
+    learner_step: int
+    points: float
+    """The model's fraction of them."""
+    games: int
+    dynamics: str
+    """What the agent of that checkpoint searches as a result."""
+
+    @classmethod
+    def of(cls, run_dir: Path, learner_step: int | None = None) -> "ModelMatch | None":
+        """Returns a run's latest match, unless it has none, or is of another step than given.
+
+        Raises:
+            ValueError: The file is damaged.
+        """
+        path = run_dir / MATCH_FILE
+        if not path.is_file():
+            return None
+        try:
+            match = cls(**json.loads(path.read_bytes()))
+        except (ValueError, TypeError) as error:
+            raise ValueError(
+                f"{path} is damaged ({error}); delete it, and resume the run to repeat the match"
+            ) from error
+        return match if learner_step in (None, match.learner_step) else None
+
+    def save(self, run_dir: Path) -> None:
+        """Replaces the run's match."""
+        replace_file(run_dir / MATCH_FILE, json.dumps(self._asdict(), indent=2).encode())
+
+    def __str__(self) -> str:
+        return (
+            f"With the weights of step {self.learner_step:,}, the learned model took "
+            f"{self.points:.0%} of the points of {self.games} games against the rules, so that "
+            f"agent searches {NAMES[self.dynamics]}."
+        )
 
 
 def save_changes_file(run_dir: Path, changes: Sequence[Change]) -> None:
@@ -75,7 +116,8 @@ def described_use(changes: Sequence[Change], learner_step: int) -> str:
 def model_verdict(config: Config, table: MetricsTable, run_dir: Path) -> str:
     """Returns what the search has used, and what is wrong with the final model, if anything."""
     step = int(max(table.get("learner_step", ()), default=0))
-    sentences = [described_use(changes_of(run_dir, step), step)]
+    match = ModelMatch.of(run_dir)
+    sentences = [described_use(changes_of(run_dir, step), step), str(match or "")]
 
     search = config.search
     has_earned_it = search.switches_dynamics and search.dynamics == "learned"
@@ -83,7 +125,8 @@ def model_verdict(config: Config, table: MetricsTable, run_dir: Path) -> str:
     if not has_earned_it and (faults := rates.faults()).measured:
         effect = ", which limits the search" if search.dynamics == "learned" else ""
         sentences.append(f"In its last measurement, the model {faults}{effect}.")
-    if search.switches_dynamics and not has_earned_it and config.env.kind == "gym":
+    needs_game = not has_earned_it or (match and match.dynamics == "rules")
+    if search.switches_dynamics and needs_game and config.env.kind == "gym":
         sentences.append("From Python, the agent is stronger with choose(..., env=env).")
     return " ".join(filter(None, sentences))
 

@@ -23,6 +23,7 @@ from muzero.report.verdict import verdict
 from muzero.runtime.callbacks import Callbacks
 from muzero.runtime.intervals import Intervals, is_overdue
 from muzero.runtime.model_judge import ModelJudge
+from muzero.runtime.periodic_evaluation.model_match import play_model_match
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.run_off import run_off
 from muzero.runtime.periodic_evaluation.strength import measure_strength
@@ -116,6 +117,7 @@ class Runtime(ABC):
         self.has_ended_stage &= not stop.has_signal
         if not stop.requested:
             comparison = run_off(config, self.checkpoints, self.evaluations, self.learner_step)
+            play_model_match(config, self.run_dir, self.totals.games)
             measure_strength(config, self.run_dir)
             table = History.of(self.run_dir).table()
             self._log(verdict(config, table, comparison, self.run_dir))

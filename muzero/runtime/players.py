@@ -19,6 +19,7 @@ from muzero.envs.resizing import with_current_size
 from muzero.evaluation.agent import WITHOUT_COPIES, Agent
 from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
+from muzero.report.dynamics import ModelMatch
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.assembly.simulator import check_copies_briefly
@@ -90,7 +91,7 @@ def follow_checkpoint(
     search = config.search
     if not search.switches_dynamics:
         return
-    use_dynamics(search, dynamics_of(checkpoint) or search.dynamics)
+    use_dynamics(search, dynamics_of(checkpoint, trains=trains) or search.dynamics)
     if trains:
         return
     if search.dynamics == "rules":
@@ -99,10 +100,16 @@ def follow_checkpoint(
         stop_copying(search)
 
 
-def dynamics_of(checkpoint: Checkpoint) -> str | None:
-    """Returns what the run was searching at a checkpoint; None for an export, whose config says."""
-    has_config = "config" in checkpoint.parts
-    return checkpoint.json("config")["search"]["dynamics"] if has_config else None
+def dynamics_of(checkpoint: Checkpoint, *, trains: bool = False) -> str | None:
+    """Returns what a checkpoint's agent searches; None for an export, whose config says.
+
+    Args:
+        trains: Returns what self-play searched instead, which no `ModelMatch` changes.
+    """
+    if "config" not in checkpoint.parts:
+        return None
+    match = None if trains else ModelMatch.of(checkpoint.path.parents[1], checkpoint.step)
+    return match.dynamics if match else str(checkpoint.json("config")["search"]["dynamics"])
 
 
 def give_up_failing_copies(config: Config) -> None:

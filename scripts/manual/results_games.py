@@ -91,6 +91,8 @@ def controlled_rows(runs: list[Run], group: str) -> list[list[str]]:
             # The separate controls search the learned model, so they say nothing about the rules.
             controls = run.get("controls", separate.get(game, {}) if dynamics == "learned" else {})
             cells, is_learned = _judged(run, controls)
+            if "model_points" in run:
+                dynamics += f" ({_percentages([run['model_points']])})"
             rows.append([f"`{game}`", *_method([run]), dynamics, *cells])
             verdicts.append(is_learned)
         num_learned += bool(verdicts) and all(verdicts)

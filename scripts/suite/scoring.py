@@ -14,6 +14,7 @@ import numpy as np
 import muzero
 from muzero.config.store import load_config
 from muzero.envs.game import Game
+from muzero.report.dynamics import ModelMatch
 from muzero.runs import Run
 from suite.task import Result, RunDirs
 from suite.trial import Step, Trial, summary
@@ -115,20 +116,25 @@ def searched_matches(
 ) -> Result:
     """Plays these opponents only with search, since one match takes minutes in shogi.
 
-    The result also says whether that search used the rules or the learned model.
+    The result also says whether that search used the rules or the learned model, and has the
+    points that the model took from the rules, if they have played.
 
     Args:
         num_simulations: None takes those of the run's evaluation.
     """
     from muzero.envs.registry import make_game
     from muzero.evaluation.evaluator import make_opponent
+    from muzero.runtime.players import dynamics_of, open_checkpoint, selects_best
 
-    config = load_config(run.folder)
-    game = make_game(config.env)
+    game = make_game(load_config(run.folder).env)
     played = {
         x: _match(run, make_opponent(x, game), trial.episodes, num_simulations) for x in names
     }
-    return totals(played) | {"dynamics": config.search.dynamics}
+    saved = open_checkpoint(run.folder, best=selects_best(run.folder, "auto", None))
+    found = totals(played) | {"dynamics": dynamics_of(saved)}
+    if match := ModelMatch.of(run.folder, saved.step):
+        found["model_points"] = round(match.points, 3)
+    return found
 
 
 def compiled_matches(trial: Trial, run: Run) -> Result:
