@@ -57,7 +57,7 @@ def trained(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         accept_any_model(patch)
         patch.setattr(model_match, "SELFPLAY_GAMES_PER_GAME", 1)
-        own = "runtime.overlap=false", "evaluation.num_simulations=32"
+        own = "runtime.overlap=false", "evaluation.num_simulations=32", "evaluation.games=0"
         muzero.train(*OWN, *SHORT, *own, f"run_dir={folder}")
     return folder
 
@@ -121,9 +121,9 @@ def test_only_a_clear_loss_costs_the_model_its_place(
 @pytest.mark.medium
 @pytest.mark.parametrize(
     ("overrides", "num_games"),
-    [(["search.dynamics=learned"], MANY), (["evaluation.games=0"], MANY), ([], 1_919)],
+    [(["search.dynamics=learned"], MANY), (["evaluation.num_simulations=0"], MANY), ([], 1_919)],
 )
-def test_explicit_dynamics_no_evaluation_and_short_runs_have_no_match(run, overrides, num_games):
+def test_explicit_dynamics_no_search_and_short_runs_have_no_match(run, overrides, num_games):
     (run / MATCH_FILE).unlink()
     play_model_match(load_config(run, overrides), run, num_games)
     assert ModelMatch.of(run) is None

@@ -36,6 +36,7 @@ logger = logging.getLogger(__name__)
 NEEDED_POINTS = 0.45
 """A model with this fraction of the points is as good as the rules, for practical purposes."""
 GAMES_PER_ROUND, MAX_ROUNDS = 48, 4
+OPENING_MOVES = 4
 SELFPLAY_GAMES_PER_GAME = 40
 """A game of the match takes about as long as four of self-play with their learning, so the match
 adds at most about a tenth to the run. A run with too few games for one round has none."""
@@ -46,11 +47,11 @@ _MATCHES_PER_RUN = 40  # a round of endless games is given up at this fraction o
 def play_model_match(config: Config, run_dir: Path, num_selfplay_games: int) -> None:
     """Decides what the run's agent searches, if that would be the model that the run switched to.
 
+    It also plays in a run without evaluations, whose agent should be no weaker for that.
     The run is complete by now, so a failure or a signal only leaves the agent as it is.
     """
     num_rounds = min(num_selfplay_games // (SELFPLAY_GAMES_PER_GAME * GAMES_PER_ROUND), MAX_ROUNDS)
-    is_evaluated = config.evaluation.games and evaluation_simulations(config)
-    if not (config.search.switches_dynamics and is_evaluated and num_rounds):
+    if not (config.search.switches_dynamics and evaluation_simulations(config) and num_rounds):
         return
     try:
         with GracefulStop(logger.debug), interruptible():
@@ -80,7 +81,7 @@ def _play(builder: Builder, run_dir: Path, num_rounds: int) -> ModelMatch | None
     setups = draw_setups(
         game,
         games=num_rounds * GAMES_PER_ROUND,
-        max_opening_moves=config.evaluation.max_opening_moves,
+        max_opening_moves=OPENING_MOVES,
         seed=role_number(config, Role.EVALUATION, _BRANCH),
     )
     patience = EndlessGames(builder, step_limit(builder)).patience(
