@@ -117,8 +117,8 @@ class Runtime(ABC):
         self.has_ended_stage &= not stop.has_signal
         if not stop.requested:
             comparison = run_off(config, self.checkpoints, self.evaluations, self.learner_step)
-            play_model_match(config, self.run_dir, self.totals.games)
-            measure_strength(config, self.run_dir)
+            if play_model_match(config, self.run_dir, self.totals.games):
+                measure_strength(config, self.run_dir)
             table = History.of(self.run_dir).table()
             self._log(verdict(config, table, comparison, self.run_dir))
         return self.evaluations.newest

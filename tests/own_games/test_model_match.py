@@ -1,6 +1,7 @@
 """A finished run's agent searches the rules if its learned model loses a match against them."""
 
 import shutil
+import signal
 
 import pytest
 
@@ -9,11 +10,15 @@ from muzero.config.store import load_config
 from muzero.evaluation.arena import GameRecord, Setup
 from muzero.inference.rules import RulesModel
 from muzero.report.dynamics import MATCH_FILE, ModelMatch, changes_of
-from muzero.runtime import model_judge
+from muzero.runtime import base, model_judge
 from muzero.runtime.periodic_evaluation import model_match
-from muzero.runtime.periodic_evaluation.model_match import paired_points, play_model_match
+from muzero.runtime.periodic_evaluation.model_match import (
+    affordable_rounds,
+    paired_points,
+    play_model_match,
+)
 from muzero.selfplay.model_errors import ErrorRates
-from tests.own_games.test_switching import OWN, SHORT
+from tests.own_games.test_switching import OWN, PIG, SHORT, TICTACTOE, resolved
 
 MANY = 10**6
 
@@ -45,6 +50,15 @@ def test_a_damaged_result_names_its_remedy(tmp_path, text):
         ModelMatch.of(tmp_path)
 
 
+@pytest.mark.parametrize(
+    ("command", "least"),
+    [(TICTACTOE, 1_920), ((*TICTACTOE, "evaluation.num_simulations=640"), 19_200), (PIG, 7_680)],
+)
+def test_a_more_expensive_search_needs_a_longer_run_for_its_match(command, least):
+    config = resolved(*command)
+    assert [affordable_rounds(config, x) for x in (least - 1, least, MANY)] == [0, 1, 4]
+
+
 def accept_any_model(patch):
     patch.setattr(model_judge.ModelJudge, "_rates", lambda _: ErrorRates(reward_error=0.0))
     patch.setattr(model_judge, "INTERVAL", 0)
@@ -56,7 +70,7 @@ def trained(tmp_path_factory):
     folder = tmp_path_factory.mktemp("match") / "run"
     with pytest.MonkeyPatch.context() as patch:
         accept_any_model(patch)
-        patch.setattr(model_match, "SELFPLAY_GAMES_PER_GAME", 1)
+        patch.setattr(model_match, "affordable_rounds", lambda *_: 2)
         own = "runtime.overlap=false", "evaluation.num_simulations=32", "evaluation.games=0"
         muzero.train(*OWN, *SHORT, *own, f"run_dir={folder}")
     return folder
@@ -121,9 +135,27 @@ def test_only_a_clear_loss_costs_the_model_its_place(
 @pytest.mark.medium
 @pytest.mark.parametrize(
     ("overrides", "num_games"),
-    [(["search.dynamics=learned"], MANY), (["evaluation.num_simulations=0"], MANY), ([], 1_919)],
+    [(["search.dynamics=learned"], MANY), (["evaluation.num_simulations=0"], MANY), ([], 900)],
 )
 def test_explicit_dynamics_no_search_and_short_runs_have_no_match(run, overrides, num_games):
     (run / MATCH_FILE).unlink()
     play_model_match(load_config(run, overrides), run, num_games)
     assert ModelMatch.of(run) is None
+
+
+@pytest.mark.medium
+def test_a_signal_ends_the_run_and_a_resume_plays_the_match(run, monkeypatch):
+    (run / MATCH_FILE).unlink()
+    measured = []
+    monkeypatch.setattr(model_match, "affordable_rounds", lambda *_: 1)
+    monkeypatch.setattr(base, "measure_strength", lambda *_: measured.append(has_rules(run)))
+    with monkeypatch.context() as patch:
+        patch.setattr("muzero.runtime.signals._was_asked", False)
+        patch.setattr(
+            model_match, "play_games", lambda *_, **__: signal.raise_signal(signal.SIGINT)
+        )
+        muzero.train(f"resume={run}")
+    assert ModelMatch.of(run) is None and not measured
+
+    muzero.train(f"resume={run}")
+    assert measured == [True]

@@ -37,22 +37,24 @@ NEEDED_POINTS = 0.45
 """A model with this fraction of the points is as good as the rules, for practical purposes."""
 GAMES_PER_ROUND, MAX_ROUNDS = 48, 4
 OPENING_MOVES = 4
-SELFPLAY_GAMES_PER_GAME = 40
-"""A game of the match takes about as long as four of self-play with their learning, so the match
-adds at most about a tenth to the run. A run with too few games for one round has none."""
+WORK_FRACTION = 0.1
+"""Of the run's work, the most that the match adds. A run that cannot afford a round has none."""
 _BRANCH = 2**31 + 5  # of the evaluation seed; nothing else uses it
 _MATCHES_PER_RUN = 40  # a round of endless games is given up at this fraction of the run's work
 
 
-def play_model_match(config: Config, run_dir: Path, num_selfplay_games: int) -> None:
+def play_model_match(config: Config, run_dir: Path, num_selfplay_games: int) -> bool:
     """Decides what the run's agent searches, if that would be the model that the run switched to.
 
-    It also plays in a run without evaluations, whose agent should be no weaker for that.
-    The run is complete by now, so a failure or a signal only leaves the agent as it is.
+    It also plays in a run without evaluations, whose agent should be no weaker for that. The run is
+    complete by now, so a failure or a signal only leaves the agent as it is.
+
+    Returns:
+        False if a signal has interrupted it.
     """
-    num_rounds = min(num_selfplay_games // (SELFPLAY_GAMES_PER_GAME * GAMES_PER_ROUND), MAX_ROUNDS)
+    num_rounds = affordable_rounds(config, num_selfplay_games)
     if not (config.search.switches_dynamics and evaluation_simulations(config) and num_rounds):
-        return
+        return True
     try:
         with GracefulStop(logger.debug), interruptible():
             match = _play(for_evaluation(Builder.of(config)), run_dir, num_rounds)
@@ -62,8 +64,20 @@ def play_model_match(config: Config, run_dir: Path, num_selfplay_games: int) -> 
                 write_report(run_dir)
     except StopRequested:
         logger.warning("The learned model has not played the rules; resuming the run repeats that")
+        return False
     except (OSError, ValueError) as error:
         logger.warning("The learned model has not played the rules: %s", error)
+    return True
+
+
+def affordable_rounds(config: Config, num_selfplay_games: int) -> int:
+    """Returns the rounds that fit into `WORK_FRACTION`. No clock decides, so a run repeats them."""
+    cost: float = evaluation_simulations(config)  # of a game, in games of self-play
+    if config.selfplay.max_depth != 1:  # otherwise each simulation is a whole search of self-play
+        # Learning from a move takes about as long as its tree search.
+        cost /= 2 * (config.selfplay.num_simulations or config.search.num_simulations)
+    num_games = WORK_FRACTION * num_selfplay_games / max(cost, 1.0)
+    return min(int(num_games // GAMES_PER_ROUND), MAX_ROUNDS)
 
 
 def _play(builder: Builder, run_dir: Path, num_rounds: int) -> ModelMatch | None:
