@@ -33,8 +33,8 @@ search's, because a model changes ever more slowly."""
 ENDINGS_CHECKED = 0.25
 """The fraction of steps whose final moves are checked. Few other positions have a winning move."""
 PASSED_FACTOR = 4
-"""A model that has passed its test is checked this many times less often. It seldom gets worse,
-whereas a search with the rules waits for the next judgement."""
+"""A model that has passed its test is checked on this many times fewer positions. It seldom gets
+worse, whereas a search with the rules waits for the next judgement."""
 
 
 class Results(NamedTuple):
@@ -84,8 +84,7 @@ class ModelCheck:
         self._has_chance = has_chance
         self._fraction = fraction
         self._needs_legal = needs_legal
-        # A smaller fraction would suspend the checks until it had paid for the earlier ones.
-        self._work_factor = PASSED_FACTOR if has_passed else 1
+        self._thinning = PASSED_FACTOR if has_passed else 1
 
     def before_step(self, turn: Turn) -> None:
         """Tries all legal moves of some of the positions, if a check is due."""
@@ -98,8 +97,10 @@ class ModelCheck:
         num_samples, num_draws = (2, NUM_DRAWS) if self._has_chance else (1, 1)
         work = (1 + num_samples * num_draws) * turn.step.legal[rows].sum(axis=1).cumsum()
         rows = rows[: np.searchsorted(work, MOST_EVALUATIONS) + 1]
+        # A smaller fraction would suspend the checks until the search had paid for earlier ones.
+        totals.check_work += int(work[len(rows) - 1])
+        rows = rows[:: self._thinning]
         totals.checked_positions += len(rows)
-        totals.check_work += self._work_factor * int(work[len(rows) - 1])
 
         observation, legal = turn.observation[rows], turn.step.legal[rows]
         position, action = np.nonzero(legal)
@@ -120,7 +121,7 @@ class ModelCheck:
         is_checked = turn.is_sampled & ~after.truncated
         if not is_sample:
             is_checked &= after.terminated & (not self._has_chance)
-            fraction = ENDINGS_CHECKED / self._work_factor
+            fraction = ENDINGS_CHECKED / self._thinning
             if not is_checked.any() or _generator(totals).random() >= fraction:
                 return
         rows = np.flatnonzero(is_checked)

@@ -33,7 +33,7 @@ class ModelErrors:
 
     checked_positions: int = 0
     check_work: int = 0
-    """Network evaluations, in the unit of the search's simulations, and with `PASSED_FACTOR`."""
+    """Network evaluations, in the unit of the search's simulations, including skipped ones."""
     checked_states: int = 0
     """Next states, in a game without chance."""
     wrong_states: int = 0

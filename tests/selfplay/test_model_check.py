@@ -140,7 +140,7 @@ def test_the_work_is_a_fraction_of_the_search():
     assert 0.2 * totals.simulations <= totals.check_work < 0.2 * totals.simulations + one_check
 
 
-def test_a_model_that_has_passed_is_checked_a_quarter_as_often():
+def test_a_model_that_has_passed_is_checked_on_a_quarter_of_the_positions():
     usual, passed = (measured("tic_tac_toe", fraction=0.5, has_passed=x) for x in (False, True))
     assert passed.checked_positions == pytest.approx(usual.checked_positions / 4, abs=NUM_GAMES)
     assert passed.checked_positions > NUM_GAMES
