@@ -65,7 +65,8 @@ def test_transformer_tower_trains(tmp_path):
 
 @pytest.mark.medium
 def test_reply_loss_falls(tmp_path):
-    few = ("learner.num_steps=40", "evaluation.games=0", "env.game=tic_tac_toe")
-    printed = run("opponent_reply.py", *SMALL, *few, folder=tmp_path)
+    few = ("learner.num_steps=80", "evaluation.games=0", "env.game=tic_tac_toe")
+    # The loss is that of one batch, so a small one would decide by chance.
+    printed = run("opponent_reply.py", *SMALL, *few, "learner.batch_size=64", folder=tmp_path)
     first, last = map(float, re.findall(r"\d+\.\d+", printed.splitlines()[-1]))
-    assert last < first
+    assert last < first - 0.05
