@@ -178,6 +178,11 @@ def open_checkpoint(run_dir: Path, step: int | None = None, *, best: bool = Fals
     return checkpoint
 
 
+def agent_checkpoint(run_dir: Path) -> Checkpoint:
+    """Opens the checkpoint of a run's agent: the newest, unless the best one has outplayed it."""
+    return open_checkpoint(run_dir, best=selects_best(run_dir, "auto", None))
+
+
 def acting_weights(
     checkpoint: Checkpoint, builder: Builder | None = None
 ) -> tuple[dict[str, Tensor], int]:
@@ -297,7 +302,7 @@ def agent_player(builder: Builder, agent: Agent) -> AgentPlayer:
 def load_player(run_dir: Path) -> AgentPlayer:
     """Loads a run's agent as a player of its game."""
     config = load_config_for_inference(run_dir)
-    saved = open_checkpoint(run_dir, best=selects_best(run_dir, "auto", None))
+    saved = agent_checkpoint(run_dir)
     follow_checkpoint(config, saved)
     builder = Builder.of(config)
     agent = builder.agent(_PLAYER_BATCH_SIZE)

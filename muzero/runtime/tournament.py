@@ -30,11 +30,10 @@ from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import STEP_LIMIT, evaluated_env
 from muzero.runtime.players import (
     acting_weights,
+    agent_checkpoint,
     agent_player,
     follow_checkpoint,
     load_config_for_inference,
-    open_checkpoint,
-    selects_best,
 )
 
 MAX_OPPONENTS = 10
@@ -54,7 +53,7 @@ class Contestant:
         self.folder = folder
         self.simulations = simulations
         self.config = load_config_for_inference(folder)
-        self._saved = open_checkpoint(folder, best=selects_best(folder, "auto", None))
+        self._saved = agent_checkpoint(folder)
         follow_checkpoint(self.config, self._saved)
         weights, _ = acting_weights(self._saved)
         self.weights_digest = hashlib.sha256(safetensors.torch.save(weights)).hexdigest()

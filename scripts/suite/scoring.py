@@ -124,13 +124,13 @@ def searched_matches(
     """
     from muzero.envs.registry import make_game
     from muzero.evaluation.evaluator import make_opponent
-    from muzero.runtime.players import dynamics_of, open_checkpoint, selects_best
+    from muzero.runtime.players import agent_checkpoint, dynamics_of
 
     game = make_game(load_config(run.folder).env)
     played = {
         x: _match(run, make_opponent(x, game), trial.episodes, num_simulations) for x in names
     }
-    saved = open_checkpoint(run.folder, best=selects_best(run.folder, "auto", None))
+    saved = agent_checkpoint(run.folder)
     found = totals(played) | {"dynamics": dynamics_of(saved)}
     if match := ModelMatch.of(run.folder, saved.step):
         found["model_points"] = round(match.points, 3)

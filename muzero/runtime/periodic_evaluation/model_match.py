@@ -28,7 +28,7 @@ from muzero.runtime.periodic_evaluation.evaluator import (
     for_evaluation,
     step_limit,
 )
-from muzero.runtime.players import acting_weights, dynamics_of, open_checkpoint, selects_best
+from muzero.runtime.players import acting_weights, agent_checkpoint, dynamics_of
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
 
 logger = logging.getLogger(__name__)
@@ -82,7 +82,7 @@ def affordable_rounds(config: Config, num_selfplay_games: int) -> int:
 
 def _play(builder: Builder, run_dir: Path, num_rounds: int) -> ModelMatch | None:
     config = builder.config
-    saved = open_checkpoint(run_dir, best=selects_best(run_dir, "auto", None))
+    saved = agent_checkpoint(run_dir)
     is_open = dynamics_of(saved) == "learned" and ModelMatch.of(run_dir, saved.step) is None
     if not is_open or why_no_matches(config.env, builder.spec):
         return None

@@ -31,7 +31,7 @@ from muzero.runtime.periodic_evaluation.evaluator import (
     for_evaluation,
     step_limit,
 )
-from muzero.runtime.players import load_player, open_checkpoint, selects_best
+from muzero.runtime.players import agent_checkpoint, load_player
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
 
 logger = logging.getLogger(__name__)
@@ -211,7 +211,7 @@ def _measure(builder: Builder, run_dir: Path, seconds: float, trained: float) ->
         "measuring absolute strength for up to %.0f s (evaluation.strength_fraction)", seconds
     )
     end = time.monotonic() + seconds
-    step = open_checkpoint(run_dir, best=selects_best(run_dir, "auto", None)).step
+    step = agent_checkpoint(run_dir).step
     strength = Strength(learner_step=step)
     try:
         with GracefulStop(logger.debug), showing_progress("measuring strength"), interruptible():
