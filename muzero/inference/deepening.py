@@ -11,6 +11,7 @@ import math
 import zlib
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
+from itertools import accumulate
 from typing import Any
 
 import numpy as np
@@ -26,6 +27,9 @@ from muzero.inference.move_tree import Leaf, Node
 
 MOST_CANDIDATES = 8
 """The root moves that get more draws, and the most that one round deepens."""
+MIN_COMPARED = 2
+"""A step that a time limit interrupts counts for the moves that it has finished, if there are this
+many. They are the best so far, and their new values can be compared with each other."""
 ROOT_DRAWS = 36
 """The draws for those moves: a multiple of a die's faces, and enough to list the rolls of two."""
 SIMULATIONS_PER_ROOT_DRAWS = 128
@@ -34,7 +38,10 @@ MOST_ROOT_DRAWS = 4 * ROOT_DRAWS
 NUM_ROUNDS = 4
 """A round leaves room for this many, if later rounds are affordable at all."""
 CALL_SIZE = 64
-"""Positions that are expanded together. A time limit is checked between those calls."""
+"""The most positions that are expanded together."""
+TIMED_CALL_RESULTS = 128
+"""A time limit is checked between calls, so those have only about this many results. One position
+of backgammon has more, and each takes a step of the game."""
 TIE_BREAK = 1e-6
 """The weight of the policy's logits if the transitions are exact."""
 
@@ -119,12 +126,11 @@ class Deepening:
             left = 0 if wins[row].any() else budget - 1
             roots.append(_Root(node, keys[row], bias[row, :count], candidates, left))
 
-        is_due = is_due or (lambda: False)
         is_sampled = moves.padded(results.is_sampled, False).any(axis=1)
         sampled = [row for row in np.flatnonzero(is_sampled) if roots[row].budget > 0]
-        if sampled and not is_due():
-            self._resample([roots[row] for row in sampled], [positions[row] for row in sampled])
-        while not is_due() and self._deepen(roots, is_due):
+        if sampled:
+            self._resample([roots[x] for x in sampled], [positions[x] for x in sampled], is_due)
+        while self._deepen(roots, is_due):
             pass
         return network, *self._report(roots, moves, logits, network.value)
 
@@ -146,23 +152,57 @@ class Deepening:
                 break
         return list(found.values())
 
-    def _resample(self, roots: list[_Root], positions: list[Position]) -> None:
+    def _expand(
+        self,
+        positions: Sequence[Position],
+        actions: Sequence[list[int]],
+        draws: Sequence[Draws],
+        is_due: Callable[[], bool] | None,
+    ) -> list[Node]:
+        """Returns the nodes of the positions, or of the first ones if the time runs out."""
+        nodes: list[Node] = []
+        num_results = 0
+        for last, (own, drawn) in enumerate(zip(actions, draws, strict=True), start=1):
+            num_results += len(own) * drawn.size
+            if last < len(actions) and (is_due is None or num_results < TIMED_CALL_RESULTS):
+                continue
+            if is_due is not None and is_due():
+                break
+            part = slice(len(nodes), last)
+            results = self._expander.expand(positions[part], actions[part], draws[part])
+            nodes += Node.of_batch(actions[part], results)
+            num_results = 0
+        return nodes
+
+    def _resample(
+        self, roots: list[_Root], positions: list[Position], is_due: Callable[[], bool] | None
+    ) -> None:
         """Values the best moves again with more draws, and drops the others."""
         multiple = max(roots[0].budget // SIMULATIONS_PER_ROOT_DRAWS, 1)
         count = max(min(ROOT_DRAWS * multiple, MOST_ROOT_DRAWS), self._num_draws)
-        for root in roots:
+        parents, actions, draws = [], [], []
+        for root, position in zip(roots, positions, strict=True):
             affordable = root.budget * len(root.node.actions) * self._num_draws // count
             root.candidates = self._distinct(root, min(max(affordable, 2), MOST_CANDIDATES))
-        actions = [[root.node.actions[move] for move in root.candidates] for root in roots]
-        draws = [self._draws(root.key, -1, count=count) for root in roots]
-        nodes = Node.of_batch(actions, self._expander.expand(positions, actions, draws))
-        for root, node in zip(roots, nodes, strict=True):
-            root.node.replace(root.candidates, node)
-            cost = len(root.candidates) * count / (len(root.node.actions) * self._num_draws)
+            parents += [position] * len(root.candidates)
+            actions += [[root.node.actions[move]] for move in root.candidates]
+            draws += [self._draws(root.key, -1, count=count)] * len(root.candidates)
+
+        nodes = iter(self._expand(parents, actions, draws, is_due))
+        for root in roots:
+            valued = list(zip(root.candidates, nodes, strict=False))
+            if len(valued) < min(len(root.candidates), MIN_COMPARED):
+                return
+            root.candidates = [move for move, _ in valued]
+            for move, node in valued:
+                root.node.replace(move, node)
+            cost = len(valued) * count / (len(root.node.actions) * self._num_draws)
             root.spend(math.ceil(cost))
 
-    def _deepen(self, roots: list[_Root], is_due: Callable[[], bool]) -> bool:
-        """Plays one round for all roots. Returns False if there was none, or no time for it."""
+    def _deepen(self, roots: list[_Root], is_due: Callable[[], bool] | None) -> bool:
+        """Plays one round for all roots. Returns False if there was none, or the time ran out."""
+        if is_due is not None and is_due():
+            return False
         rounds = [(root, chosen) for root in roots if (chosen := self._choose(root))]
         leaves, draws = [], []
         for root, chosen in rounds:
@@ -173,21 +213,32 @@ class Deepening:
 
         nodes: list[Node] = []
         for first in range(0, len(leaves), CALL_SIZE):
-            if first and is_due():
-                return False
             part = slice(first, first + CALL_SIZE)
             positions, legal = self._expander.enter([leaf.position for leaf in leaves[part]])
-            actions = LegalMoves(legal).lists()
-            nodes += Node.of_batch(actions, self._expander.expand(positions, actions, draws[part]))
+            nodes += self._expand(positions, LegalMoves(legal).lists(), draws[part], is_due)
+            if len(nodes) < first + len(positions):
+                break
 
-        for node, leaf in zip(nodes, leaves, strict=True):
-            node.attach(leaf)
+        first = 0
         for root, chosen in rounds:
-            root.spend(sum(map(len, chosen.values())))
-            root.num_rounds += 1
-            if self._num_draws > 1:
-                root.candidates = list(chosen)
-        return bool(rounds)
+            last = first + sum(map(len, chosen.values()))
+            self._end_round(root, chosen, nodes[first:last])
+            first = last
+        return bool(rounds) and len(nodes) == len(leaves)
+
+    def _end_round(self, root: _Root, chosen: dict[int, list[Leaf]], nodes: list[Node]) -> None:
+        """Backs up the moves of a round whose leaves are all among its first `nodes`."""
+        ends = accumulate(map(len, chosen.values()))
+        moves = [move for move, end in zip(chosen, ends, strict=True) if end <= len(nodes)]
+        if len(moves) < MIN_COMPARED:
+            return
+        leaves = [leaf for move in moves for leaf in chosen[move]]
+        for node, leaf in zip(nodes, leaves, strict=False):
+            node.attach(leaf)
+        root.spend(len(leaves))
+        root.num_rounds += 1
+        if self._num_draws > 1:
+            root.candidates = moves
 
     def _choose(self, root: _Root) -> dict[int, list[Leaf]]:
         """Returns the moves of the next round with their leaves, or nothing if the search ends."""

@@ -60,12 +60,11 @@ class Node:
             for own, (first, last) in zip(actions, ends, strict=True)
         ]
 
-    def replace(self, moves: list[int], other: "Node") -> None:
-        """Gives `moves`, which have not been deepened, the results of the moves of `other`."""
-        self.qvalues[moves] = other.qvalues
-        for move, outcome in zip(moves, other._outcomes, strict=True):
-            self._outcomes[move] = outcome
-            self._merged.pop(move, None)
+    def replace(self, move: int, other: "Node") -> None:
+        """Gives a move that has not been deepened the results of the only move of `other`."""
+        (self.qvalues[move],) = other.qvalues
+        (self._outcomes[move],) = other._outcomes
+        self._merged.pop(move, None)
 
     def appearance(self, move: int) -> Hashable:
         """Returns something that is equal for moves with the same results."""

@@ -29,9 +29,11 @@ class ArbitraryNetwork:
     def __init__(self, num_actions):
         self.num_actions = num_actions
         self.num_value_calls = 0
+        self.num_values = 0
 
     def values(self, observation):
         self.num_value_calls += 1
+        self.num_values += len(observation)
         return np.array([zlib.crc32(x.tobytes()) / 2**32 - 0.5 for x in observation], np.float32)
 
     def predict(self, observation):
@@ -223,6 +225,36 @@ def test_a_search_that_is_due_still_values_every_move():
     search = Deepening(game.lookahead(num_simulations=500), is_exact=True)
     output = search.run(*game.inputs(states), is_due=lambda: True)[1]
     np.testing.assert_array_equal(output.qvalues, game.deepen(states, num_simulations=1).qvalues)
+
+
+def timed_search(game, state, num_values):
+    """Searches as a move with a time does, on a clock that counts the network's values."""
+    game.network.num_values = 0
+    search = Deepening(game.lookahead(most_draws=2), is_exact=True)
+    return search.run(
+        *game.inputs([state]),
+        num_simulations=10**6,
+        is_due=lambda: game.network.num_values >= num_values,
+    )[1]
+
+
+@pytest.mark.parametrize("num_values", [100, 500, 2_000])
+def test_a_search_with_dice_stops_soon_after_it_is_due(num_values):
+    game = Game("env.game=backgammon")
+    (state,) = game.positions(1, 0)
+    timed_search(game, state, num_values)
+    assert num_values <= game.network.num_values < num_values + 500
+
+
+def test_an_interrupted_round_chooses_among_the_moves_that_it_has_finished():
+    game = Game("env.game=backgammon")
+    (state,) = game.positions(1, 0)
+    output = timed_search(game, state, 5_000)
+    visits, qvalues = output.visits[0], output.qvalues[0]
+    assert set(visits) == {0, 1, 1 + 21}
+    deepened = np.flatnonzero(visits > 1)
+    assert 2 <= len(deepened) < 8
+    assert output.best_action[0] == deepened[qvalues[deepened].argmax()]
 
 
 def test_equal_outcomes_are_expanded_once():
