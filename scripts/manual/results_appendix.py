@@ -13,10 +13,11 @@ HEADER = """<!-- generated page -->
 # All runs
 
 `scripts/make_results.py` generates this page from `docs/results.jsonl`, and [Results](results.md)
-states the method. Each group of `scripts/suite/tasks.py` has a section. That file defines the
-tasks and agents, and says which tasks were used for tuning. The agent `muzero` is the trainer with
-whichever algorithm it chooses. **A run used the defaults of its commit**, which may differ from
-today's unless Results shows it. The times of runs on Ray omit the fleet's processes.
+states the method. Each group of tasks has a section. `tasks.py` and `game_tasks.py` in
+`scripts/suite/` define the tasks and agents, and say which tasks were used for tuning. The agent
+`muzero` is the trainer with whichever algorithm it chooses. **A run used the defaults of its
+commit**, which may differ from today's unless Results shows it. The times of runs on Ray omit the
+fleet's processes.
 *Without search* always describes the agent, and never its opponent.
 """
 COLUMNS = {

@@ -1,7 +1,7 @@
 """The benchmark runner behind `bench_suite.py`, which trains agents and scores them.
 
-To add tasks, add a group to `GROUPS` in `tasks.py`. Each entry of `agents` is a variant of the
-trainer, given as overrides:
+To add tasks, add a group to `GROUPS` in `tasks.py`, or for several players to `game_tasks.py`. Each
+entry of `agents` is a variant of the trainer, given as overrides:
 
     "grids": {
         "Lake": gym_task("FrozenLake8x8-v1", 20_000, agents={"a": "", "b": "algorithm=latent"}),
