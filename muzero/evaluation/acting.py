@@ -20,7 +20,7 @@ from muzero.envs.actions import ActionArray, ActionSpec
 from muzero.envs.states import State
 from muzero.envs.task.loops import NO_STATE, Keys
 from muzero.evaluation.noise import ChoiceNoise
-from muzero.evaluation.play_search import Line, PlaySearch
+from muzero.evaluation.play_search import MAX_SIMULATIONS, Line, PlaySearch
 from muzero.evaluation.repeats import move_keys, with_moves, with_repeat_cost
 from muzero.inference.deepening import Deepening
 from muzero.inference.local import LocalModel
@@ -123,6 +123,8 @@ class Actor:
         self.play_search: PlaySearch | None = None
         self.deepening: Deepening | None = None
         """Replaces the tree search, if it is set."""
+        self.deepens_until_due = False
+        """Whether the time of a move replaces the number of that search's simulations."""
         self.choose_directly: Callable[[FloatArray, BoolArray], ActionArray] = actions.most_likely
         self.effort = Effort()
         settings = None if search is None else search.settings
@@ -163,7 +165,15 @@ class Actor:
             noise, effort = self.noise, self.effort
             self.noise, self.effort = deepcopy(noise), Effort()
             try:
-                self.decide(observation, legal, states, [Memory()], is_due=is_due, explains=True)
+                self.decide(
+                    observation,
+                    legal,
+                    states,
+                    [Memory()],
+                    is_due=is_due,
+                    explains=True,
+                    single=Single(None, MAX_SIMULATIONS),
+                )
             finally:
                 self.noise, self.effort = noise, effort
         self._is_warm = True
@@ -188,7 +198,8 @@ class Actor:
                 earlier states.
             is_due: Ends the searches once it returns True.
             explains: Whether planned moves also get a tree, which is restricted to them.
-            single: Given for one position with a time limit. It then uses `play_search`, if set.
+            single: Given for one position with a time limit. It then uses `play_search`, if set,
+                or `deepens_until_due`.
         """
         if not legal.any(axis=1).all():
             raise ValueError(
@@ -210,8 +221,7 @@ class Actor:
 
         if self.deepening is not None and self.search is not None:
             noise = self.noise.draw(self.search.settings, legal)
-            # A learned model has room only for its usual number of simulations.
-            most = single.num_simulations if single and self.deepening.is_exact else None
+            most = single.num_simulations if single and self.deepens_until_due else None
             root, output, tree = self.deepening.run(observation, legal, states, noise, most, is_due)
             self._count(output)
             searched = Searched(root, legal, output, tree)

@@ -42,6 +42,8 @@ CALL_SIZE = 64
 TIMED_CALL_RESULTS = 128
 """A time limit is checked between calls, so those have only about this many results. One position
 of backgammon has more, and each takes a step of the game."""
+MAX_DEPTH = 128
+"""In moves. A learned model may predict a line that never ends, and the tree is recursive."""
 TIE_BREAK = 1e-6
 """The weight of the policy's logits if the transitions are exact."""
 
@@ -82,11 +84,11 @@ class Deepening:
     """
 
     def __init__(self, lookahead: Lookahead, *, is_exact: bool) -> None:
-        self.is_exact = is_exact
+        self._is_exact = is_exact
         self._lookahead = lookahead
         self._expander = lookahead.expander
         self._num_draws = lookahead.most_draws
-        self._max_depth = lookahead.settings.max_depth or math.inf
+        self._max_depth = min(lookahead.settings.max_depth or MAX_DEPTH, MAX_DEPTH)
 
     def run(
         self,
@@ -103,19 +105,20 @@ class Deepening:
 
         Args:
             noise: `[n, A]` standard Gumbel samples.
-            num_simulations: Replaces the settings' number. A learned model needs as many nodes.
+            num_simulations: Replaces the settings' number, for one position.
             is_due: Ends the search once it returns True, but not before every move has a value.
         """
         settings = self._lookahead.settings
         budget = num_simulations or settings.num_simulations
         moves = LegalMoves(legal)
-        network, positions = self._expander.roots(observation, states)
+        num_entered = budget - 1 if self._max_depth > 1 else 0
+        network, positions = self._expander.roots(observation, states, num_entered)
         keys = [zlib.crc32(each.tobytes()) for each in observation]
         actions = moves.lists()
         results = self._expander.expand(positions, actions, [self._draws(key) for key in keys])
 
         logits = moves.gathered(network.prior_logits)
-        bias = logits * (TIE_BREAK if self.is_exact else 1.0)
+        bias = logits * (TIE_BREAK if self._is_exact else 1.0)
         if noise is not None:
             bias = bias + settings.gumbel_scale * moves.gathered(noise)
         wins = self._lookahead.wins(results, moves)

@@ -55,9 +55,13 @@ class Expander(Protocol):
     """Plays and values moves for a `Lookahead`."""
 
     def roots(
-        self, observation: npt.NDArray[Any], states: Sequence[State] | None
+        self, observation: npt.NDArray[Any], states: Sequence[State] | None, num_entered: int = 0
     ) -> tuple[RootOutput, list[Position]]:
-        """Evaluates observations `[n, *O]`. Earlier positions are no longer valid."""
+        """Evaluates observations `[n, *O]`. Earlier positions are no longer valid.
+
+        Args:
+            num_entered: The most positions that will be entered below each.
+        """
         ...
 
     def expand(
@@ -94,7 +98,7 @@ class RulesExpander:
         self._has_chance = has_chance
 
     def roots(
-        self, observation: npt.NDArray[Any], states: Sequence[State] | None
+        self, observation: npt.NDArray[Any], states: Sequence[State] | None, num_entered: int = 0
     ) -> tuple[RootOutput, list[Position]]:
         """Raises ValueError if there are no states, or if a game is over."""
         if states is None:
@@ -158,7 +162,8 @@ class RulesExpander:
 class LearnedExpander:
     """Plays moves in the learned model. A position is a tree of `model` and a node of it.
 
-    Each tree needs a node for each position that is entered, one for the root and a spare one.
+    Each tree needs a node for each position that is entered, one for the root and a spare one. A
+    single position that needs more than `model` has gets a tree of its own.
 
     Args:
         has_chance: The model then predicts afterstates, which have no moves.
@@ -166,15 +171,24 @@ class LearnedExpander:
     """
 
     def __init__(self, model: LocalModel, *, has_chance: bool, winning_reward: float) -> None:
+        self._source = model
+        self._large = model
         self._model = model
         self._has_chance = has_chance
         self._winning_reward = winning_reward
         self._num_nodes: list[int] = []
 
     def roots(
-        self, observation: npt.NDArray[Any], states: Sequence[State] | None
+        self, observation: npt.NDArray[Any], states: Sequence[State] | None, num_entered: int = 0
     ) -> tuple[RootOutput, list[Position]]:
         """Encodes the observations as the roots of the model's trees."""
+        num_nodes = 2 if self._has_chance else 2 + num_entered
+        self._model = self._source
+        if num_nodes > self._source.num_nodes:
+            assert len(observation) == 1, "only a move with a time exceeds the model's trees"
+            if num_nodes > self._large.num_nodes:
+                self._large = self._source.single_tree(num_nodes)
+            self._model = self._large
         self._num_nodes = [1] * len(observation)
         rows = range(len(observation))
         return self._model.roots(observation), [(row, ROOT_INDEX) for row in rows]

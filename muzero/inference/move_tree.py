@@ -13,6 +13,10 @@ from mcts.base import FloatArray
 from mcts.recorded_tree import RecordedTree
 from muzero.inference.expanders import Position, Results
 
+RECORDED_FRACTION = 1 / 64
+"""A recorded tree lists the moves of a position that got this fraction of the expansions. Listing
+all those of a long search would take about as long as the search."""
+
 
 class Leaf(NamedTuple):
     """A result of a move that has only the network's value."""
@@ -121,13 +125,15 @@ class Node:
         """
         visits = 1 + len(self.actions) + int(self.expansions.sum())
         rows: list[tuple[Any, ...]] = [(-1, -1, 0, visits, value, network_value, 0, 0, 0, 0)]
-        self._record(rows, 0, priors)
+        self._record(rows, 0, priors, RECORDED_FRACTION * self.expansions.sum())
         columns = [np.array([column]) for column in zip(*rows, strict=True)]
         links = (column.astype(np.int32) for column in columns[:4])
         numbers = (column.astype(np.float32) for column in columns[4:])
         return RecordedTree(*links, *numbers)  # type: ignore[arg-type]
 
-    def _record(self, rows: list[tuple[Any, ...]], index: int, priors: FloatArray) -> None:
+    def _record(
+        self, rows: list[tuple[Any, ...]], index: int, priors: FloatArray, min_expansions: float
+    ) -> None:
         depth = rows[index][2] + 1
         for move, action in enumerate(self.actions):
             results, own = self._outcomes[move]
@@ -139,6 +145,6 @@ class Node:
                 figures = value, network_value, results.reward[own[0]], results.discount[own[0]]
             visits = 1 + self.expansions[move]
             rows.append((index, action, depth, visits, *figures, priors[move], qvalue))
-            if child is not None:  # the policy is not computed below the root
-                count = len(child.actions)
-                child._record(rows, len(rows) - 1, np.full(count, 1.0 / count))
+            if child is not None and self.expansions[move] >= min_expansions:
+                count = len(child.actions)  # the policy is not computed below the root
+                child._record(rows, len(rows) - 1, np.full(count, 1.0 / count), min_expansions)

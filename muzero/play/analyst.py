@@ -181,8 +181,8 @@ class Analyst:
 
     @property
     def is_anytime(self) -> bool:
-        """Whether a timed search can stop at any time, and continues the tree of the last."""
-        return self.builder.play_leaves > 0
+        """Whether a timed search can stop at any time, and needs no number of simulations."""
+        return self.builder.is_anytime
 
     def simulations_for(self, num_simulations: int, seconds: float | None) -> int:
         """Return the simulations to allow, if a move has this time instead of their number."""
@@ -249,8 +249,8 @@ class Analyst:
             allowed: Restricts the search to these legal actions at the root.
             seconds: Time limit of this search, if it is lower than `time_limit`.
             is_due: Ends the search like a time limit, once it returns True.
-            is_timed: Whether the move has a time. With `evaluation.play_leaves`, it then uses
-                the search for play.
+            is_timed: Whether the move has a time. If `is_anytime`, it then uses the search for
+                play, or deepens every move.
 
         Raises:
             RequestError: `stale` if the search was cancelled, or `busy` if it timed out waiting for
@@ -402,10 +402,11 @@ class Analyst:
         self._step = step
 
     def _playing_actor(self, step: int) -> Actor:
-        """Return the actor of timed searches, whose `play_search` allocates its own tree."""
+        """Return the actor of timed searches, which allocates its own tree."""
         self._load(step)
         if self._playing is None:
-            self._playing = self.builder.playing_actor()
+            self._playing = self.builder.playing_actor(self._noise_scale)
+            self._playing.noise = self._noise
             self._playing.model.load(self._weights, step)
         return self._playing
 

@@ -257,6 +257,22 @@ def test_an_interrupted_round_chooses_among_the_moves_that_it_has_finished():
     assert output.best_action[0] == deepened[qvalues[deepened].argmax()]
 
 
+def test_a_long_search_records_only_the_positions_that_it_has_deepened_most():
+    game = Game("env.game=connect_four")
+    search = Deepening(game.lookahead(num_simulations=1_000), is_exact=True)
+    _, output, tree = search.run(*game.inputs(game.positions(1, 0)))
+    assert output.num_simulations[0] > 990
+    assert tree.depths.max() > 3
+    assert tree.depths.size < 2_000  # it has valued about 7,000 moves
+
+
+def test_deepening_ends_at_its_greatest_depth(monkeypatch):
+    monkeypatch.setattr("muzero.inference.deepening.MAX_DEPTH", 3)
+    game = Game("env.game=connect_four")
+    search = Deepening(game.lookahead(num_simulations=60), is_exact=True)
+    assert search.run(*game.inputs(game.positions(1, 0)))[2].depths.max() == 3
+
+
 def test_equal_outcomes_are_expanded_once():
     game = Game("env.game=backgammon")
     (state,) = game.positions(1, 0)

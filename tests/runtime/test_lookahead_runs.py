@@ -8,6 +8,7 @@ from mcts import export
 from muzero.config.compose import Composer
 from muzero.envs.open_spiel.loading import load_game, sample_chance
 from muzero.envs.registry import make_rules
+from muzero.evaluation.acting import Single
 from muzero.inference.lookahead import Lookahead
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve.order import adapt, complete
@@ -80,3 +81,31 @@ def test_agent_of_a_dice_game_deepens_only_with_the_rules():
         depths[dynamics] = decision.searched.tree.depths.max(), decision.searched.output.depth[0]
     assert depths["learned"] == (1, 1.0)
     assert depths["rules"][1] > 1.5
+
+
+def timed(actor, builder, num_simulations):
+    single = Single(None, num_simulations)
+    return actor.decide(*first_position(builder), is_due=lambda: False, single=single).searched
+
+
+@pytest.mark.parametrize("dynamics", ["rules", "learned"])
+def test_a_time_searches_like_that_many_simulations_unless_they_are_given(dynamics):
+    builder, network = built("mancala", f"search.dynamics={dynamics}")
+    own, page, given = builder.agent(1).actor, builder.playing_actor(), builder.agent(1, 100).actor
+    for actor in (own, page, given):
+        actor.model.load(network.state_dict(), 0)
+    expected = given.decide(*first_position(builder)).searched.output
+
+    assert builder.is_anytime
+    assert builder.config.evaluation.num_simulations < 90 < expected.num_simulations[0]
+    for actor in (own, page):
+        found = timed(actor, builder, 100).output
+        np.testing.assert_array_equal(found.visits, expected.visits)
+        np.testing.assert_allclose(found.qvalues, expected.qvalues, atol=1e-5)
+    assert timed(given, builder, 200).output.num_simulations == expected.num_simulations
+
+
+def test_a_time_only_cuts_the_search_with_play_leaves_0():
+    builder, _ = built("mancala", "evaluation.play_leaves=0", "evaluation.num_simulations=9")
+    assert not builder.is_anytime
+    assert timed(builder.agent(1).actor, builder, 100).output.num_simulations[0] == 9

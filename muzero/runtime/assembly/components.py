@@ -23,6 +23,7 @@ from muzero.envs.task.conversion import ConversionCheck
 from muzero.evaluation.acting import Actor
 from muzero.evaluation.agent import Agent
 from muzero.inference.chance_rules import ChanceRulesModel
+from muzero.inference.deepening import CALL_SIZE
 from muzero.inference.entity_models import EntityModel, LearnedModel
 from muzero.inference.entity_rules import EntityRulesModel
 from muzero.inference.local import LocalModel, choose_search_device
@@ -52,7 +53,7 @@ from muzero.runtime.assembly.league import join_league
 from muzero.runtime.assembly.lookahead import make_deepening, selfplay_lookahead
 from muzero.runtime.assembly.networks import network_spec
 from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_planner, agent_plans
-from muzero.runtime.assembly.play import play_leaves, play_search
+from muzero.runtime.assembly.play import deepens_until_due, play_leaves, play_search
 from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
 from muzero.runtime.assembly.searches import search_settings
@@ -414,6 +415,7 @@ class Builder:
         agent = self._agent(model, settings, batch_size, noise)
         if leaves:
             agent.actor.play_search = play_search(self.config, self.spec, model, leaves)
+        agent.actor.deepens_until_due = is_timed and self._deepens_until_due
         if self.config.search.switches_dynamics and isinstance(model, NetworkRulesModel):
             learned = replace(self, config=replace(self.config, search=replace(self.config.search)))
             use_dynamics(learned.config.search, "learned")
@@ -431,11 +433,23 @@ class Builder:
         """The leaves per network call of the search for play, or 0 if the run does not use it."""
         return play_leaves(self.config, self.spec, self.num_chance_outcomes)
 
-    def playing_actor(self) -> Actor:
+    @property
+    def _deepens_until_due(self) -> bool:
+        return deepens_until_due(self.config, self.spec, self.num_chance_outcomes)
+
+    @property
+    def is_anytime(self) -> bool:
+        """Whether the search of a move with a time continues until that time is over."""
+        return self.play_leaves > 0 or self._deepens_until_due
+
+    def playing_actor(self, noise: float = 0.0) -> Actor:
         """Returns an actor for moves with a time. Load its weights with `actor.model.load`."""
-        model = self.model(self.play_leaves, 1)
-        actor = self.analysing_actor(model, 1)
-        actor.play_search = play_search(self.config, self.spec, model, self.play_leaves)
+        leaves = self.play_leaves
+        model = self.model(leaves or CALL_SIZE, 1)
+        actor = self.analysing_actor(model, 1, noise)
+        if leaves:
+            actor.play_search = play_search(self.config, self.spec, model, leaves)
+        actor.deepens_until_due = not leaves
         return actor
 
     def analysing_actor(

@@ -41,6 +41,12 @@ def play_leaves(config: Config, spec: EnvSpec, num_chance_outcomes: int) -> int:
     return count
 
 
+def deepens_until_due(config: Config, spec: EnvSpec, num_chance_outcomes: int) -> bool:
+    """Returns whether the search of every move continues for as long as a move's time lasts."""
+    has_codes = config.search.dynamics == "learned" and num_chance_outcomes > 0  # those need a tree
+    return config.evaluation.play_leaves is None and deepens(config, spec) and not has_codes
+
+
 def play_search(config: Config, spec: EnvSpec, model: SearchModel, num_leaves: int) -> PlaySearch:
     """Returns a search with the weights of `model`, whose batch has room for `num_leaves`."""
     assert isinstance(model, LocalModel | NetworkRulesModel)
