@@ -109,7 +109,8 @@ GAME_GROUPS: dict[str, dict[str, Task]] = {
         "Brandubh": _gym_game("held_out.brandubh:Brandubh-v0"),
     },
     # No setting may be chosen on these, and no detector may be written for them. Kamisado informed
-    # the match of the learned model, and ThatsMyFish how one-hot lists are folded.
+    # the match of the learned model, and ThatsMyFish how one-hot lists are folded. Those two,
+    # BaghChal, Coloretto, Kingdomino and Quixo have screened settings that were not adopted.
     "fresh_games": {
         "BaghChal": _gym_game("fresh.bagh_chal:BaghChal-v0"),
         "Coloretto": _gym_game("fresh.coloretto:Coloretto-v0"),

@@ -23,7 +23,11 @@ def test_atari_row_shows_the_interquartile_means_of_the_untuned_games() -> None:
 
 def test_open_spiel_row_counts_the_good_the_bad_and_the_uninformative_games() -> None:
     table = RESULTS[RESULTS.index("| `amazons`") : RESULTS.index("| At least 75 %")]
-    points = [int(re.match(r"\d+", line.split("|")[6].strip())[0]) for line in table.splitlines()]
+    seeds: dict[str, list[int]] = {}
+    for line in table.splitlines():
+        _, game, *others = line.split("|")
+        seeds.setdefault(game, []).append(int(others[4].split()[0]))
+    points = [min(each) for each in seeds.values()]
     good = int(row(RESULTS, "At least 75 %")[5].split()[0])
 
     counts = [good, sum(x < 50 for x in points), sum(x >= 75 for x in points) - good]
