@@ -12,9 +12,9 @@
 
 Each run uses one core, and times are CPU seconds. A run's result is saved as JSON, and the same
 command skips the runs that have one. The output is every run's result, and a page that plots the
-scores against environment steps and time. `suite/tasks.py` defines the tasks and their agents. The
-baselines and MiniGrid need the extra `suite`. The agent `random` scores both random play and the
-best constant action.
+scores against environment steps and time. `suite/tasks.py` and `suite/game_tasks.py` define the
+tasks and their agents. The baselines and MiniGrid need the extra `suite`. The agent `random` scores
+both random play and the best constant action.
 
 In the groups `open_spiel`, `hard_games`, `held_out_games` and `fresh_games`, two controls select
 the opponent (`suite/yardstick.py`), unless `--opponents` names it. The agent `controls` measures

@@ -298,8 +298,8 @@ class EvaluationConfig:
     """In a two-player game without chance: the leaves per network call of the
     [search for play](search.md#search-for-play), which is used if a move has a time. 0 uses the
     search of training, as a number of simulations always does. Null is 16 where that is supported,
-    unless the agent is loaded with a number of simulations or other search settings. A run that
-    values every move then continues that search for the whole time instead.
+    unless the agent is loaded with a number of simulations or other search settings. With null, a
+    run that values every move continues that search for the whole time instead.
     """
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
