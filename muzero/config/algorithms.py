@@ -34,7 +34,11 @@ FEATURES = {
     "search": Feature(
         "search",
         "evaluation.num_simulations=4",
-        {"evaluation.num_simulations": 0, "search.pipelined": False},
+        {
+            "evaluation.num_simulations": 0,
+            "evaluation.compared_simulations": 0,
+            "search.pipelined": False,
+        },
     ),
     "rules": Feature("known rules", "search.dynamics=rules", {"search.dynamics": "learned"}),
     "reanalyze": Feature("reanalyze", "reanalyze=on", _NO_REANALYZE),

@@ -63,6 +63,10 @@ COUPLINGS = {
         "with a single-player layout, self-play and evaluation use that search",
         needs_change=True,
     ),
+    "search_choice": Coupling(
+        ("evaluation.num_simulations", "search.num_simulations"),
+        "with sprites, a finished run does not choose between its search and its policy",
+    ),
     "local": Coupling(
         ("runtime", "runtime.kind", "runtime.overlap", "selfplay.weights_interval"),
         "no fleet is chosen for spare cores",

@@ -26,6 +26,8 @@ def searched_note(search: SearchConfig) -> str:
 
 def keep_explicit(config: Config, names: Collection[str]) -> None:
     """Keeps a saved run from switching against the settings `names` of a command."""
+    if "evaluation.num_simulations" in names and "evaluation.compared_simulations" not in names:
+        config.evaluation.compared_simulations = 0
     search = config.search
     if "search.max_depth" in names:
         search.max_learned_depth = None

@@ -289,6 +289,11 @@ class EvaluationConfig:
     """
     num_simulations: int | None = limited(None, AT_LEAST_0)
     """Simulations per move; null uses `search.num_simulations`, and 0 plays without search."""
+    compared_simulations: int = limited(0, AT_LEAST_0)
+    """With one player: a finished run plays `games` new episodes with this many simulations and
+    [without a search](evaluation.md#search-or-policy), and sets `num_simulations` to whichever
+    scores more. 0 disables that.
+    """
     graph_simulations: int = limited(0, AT_LEAST_0)
     """On a grid: the edges that an agent's [graph search](one_player.md#puzzles) may evaluate in an
     episode, in addition to `num_simulations` for each move. Evaluations during training use at most

@@ -12,7 +12,11 @@ from muzero.config.algorithms import algorithm_problems
 from muzero.config.checks import layouts
 from muzero.config.checks.data import data_problems
 from muzero.config.checks.dynamics import switching_problems
-from muzero.config.checks.evaluation import evaluation_problems, gatekeeping_problems
+from muzero.config.checks.evaluation import (
+    comparison_problems,
+    evaluation_problems,
+    gatekeeping_problems,
+)
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import learning_problems
 from muzero.config.checks.problem import Problem
@@ -64,6 +68,7 @@ def problems(config: Config, facts: Facts | None = None) -> list[Problem]:
     found.extend(data_problems(config))
     found.extend(runtime_problems(config))
     found.extend(evaluation_problems(config))
+    found.extend(comparison_problems(config, facts))
     found.extend(gatekeeping_problems(config, facts))
     found.extend(league_problems(config, facts.num_players))
     return found

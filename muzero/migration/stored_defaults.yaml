@@ -398,6 +398,7 @@ evaluation:
   time_fraction: null
   elo: false
   strength_fraction: 0.0
+  compared_simulations: 0
   games: 100
   num_simulations: null
   graph_simulations: 0

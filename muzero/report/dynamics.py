@@ -8,6 +8,7 @@ from typing import NamedTuple
 from muzero.config.schema import Config
 from muzero.host.durable import replace_file
 from muzero.metrics.table import MetricsTable
+from muzero.report.records import read_record, write_record
 from muzero.selfplay.model_errors import ErrorRates
 
 CHANGES_FILE = "dynamics.json"
@@ -54,20 +55,12 @@ class ModelMatch(NamedTuple):
         Raises:
             ValueError: The file is damaged.
         """
-        path = run_dir / MATCH_FILE
-        if not path.is_file():
-            return None
-        try:
-            match = cls(**json.loads(path.read_bytes()))
-        except (ValueError, TypeError) as error:
-            raise ValueError(
-                f"{path} is damaged ({error}); delete it, and resume the run to repeat the match"
-            ) from error
-        return match if learner_step in (None, match.learner_step) else None
+        match = read_record(run_dir / MATCH_FILE, cls)
+        return match if match and learner_step in (None, match.learner_step) else None
 
     def save(self, run_dir: Path) -> None:
         """Replaces the run's match."""
-        replace_file(run_dir / MATCH_FILE, json.dumps(self._asdict(), indent=2).encode())
+        write_record(run_dir / MATCH_FILE, self._asdict())
 
     def __str__(self) -> str:
         return (

@@ -1,13 +1,12 @@
 """Records and describes an agent's results against a solver, an engine or rollouts."""
 
-import json
 from dataclasses import asdict, dataclass, field
 from html import escape
 from pathlib import Path
-from typing import Self
+from typing import Any
 
-from muzero.host.durable import replace_file
 from muzero.metrics.file import Row
+from muzero.report.records import read_record, write_record
 from muzero.report.sections import table
 
 STRENGTH_FILE = "strength.json"
@@ -62,17 +61,21 @@ class Strength:
     """Sentences that say what could not be measured."""
 
     @classmethod
-    def of(cls, run_dir: Path) -> Self | None:
-        """Returns a run's latest measurement, if it has one."""
-        path = run_dir / STRENGTH_FILE
-        if not path.is_file():
-            return None
-        saved = json.loads(path.read_bytes())
-        return cls(**saved | {"results": [Result(**each) for each in saved["results"]]})
+    def of(cls, run_dir: Path) -> Strength | None:
+        """Returns a run's latest measurement, if it has one.
+
+        Raises:
+            ValueError: The file is damaged.
+        """
+
+        def build(results: list[dict[str, Any]], **fields: Any) -> Strength:
+            return cls(results=[Result(**each) for each in results], **fields)
+
+        return read_record(run_dir / STRENGTH_FILE, build)
 
     def save(self, run_dir: Path) -> None:
         """Replaces the run's measurement."""
-        replace_file(run_dir / STRENGTH_FILE, json.dumps(asdict(self), indent=2).encode())
+        write_record(run_dir / STRENGTH_FILE, asdict(self))
 
     def __str__(self) -> str:
         agent = f"the agent of step {self.learner_step:,}"

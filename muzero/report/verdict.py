@@ -15,6 +15,7 @@ from muzero.report.findings import (
     findings,
     format_number,
 )
+from muzero.report.search_comparison import SearchComparison
 from muzero.report.strength import Strength
 
 _TRENDS = {
@@ -45,7 +46,9 @@ def verdict(
     """
     model = model_verdict(config, table, Path(run_dir))
     strength = str(Strength.of(Path(run_dir)) or "")
-    return " ".join(filter(None, (_on_scores(config, table, comparison, run_dir), strength, model)))
+    search = str(SearchComparison.of(Path(run_dir)) or "")
+    scores = _on_scores(config, table, comparison, run_dir)
+    return " ".join(filter(None, (scores, search, strength, model)))
 
 
 def _on_scores(

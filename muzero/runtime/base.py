@@ -26,6 +26,7 @@ from muzero.runtime.model_judge import ModelJudge
 from muzero.runtime.periodic_evaluation.model_match import play_model_match
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.run_off import run_off
+from muzero.runtime.periodic_evaluation.search_choice import choose_search
 from muzero.runtime.periodic_evaluation.strength import measure_strength
 from muzero.runtime.periodic_evaluation.worker import Evaluation
 from muzero.runtime.revision import Revision, revise
@@ -117,6 +118,8 @@ class Runtime(ABC):
         self.has_ended_stage &= not stop.has_signal
         if not stop.requested:
             comparison = run_off(config, self.checkpoints, self.evaluations, self.learner_step)
+            if self._has_saved_config:
+                choose_search(config, self.run_dir, self.learner_step)
             if play_model_match(config, self.run_dir, self.totals.games):
                 measure_strength(config, self.run_dir)
             table = History.of(self.run_dir).table()

@@ -36,3 +36,5 @@ replay:
 
 evaluation:
   num_simulations: 8
+  # In some games, the policy scores more than the search.
+  compared_simulations: 8

@@ -71,6 +71,25 @@ def evaluation_problems(config: Config) -> Iterator[Problem]:
             )
 
 
+def comparison_problems(config: Config, facts: Facts) -> Iterator[Problem]:
+    """Yields a problem if the run cannot compare its search with its policy."""
+    evaluation = config.evaluation
+    if not evaluation.compared_simulations:
+        return
+    lack = None
+    if (facts.num_players or 1) > 1:
+        lack = "the game has several players"
+    elif evaluation.graph_simulations:
+        lack = f"evaluation.graph_simulations is {evaluation.graph_simulations}"
+    if lack:
+        yield Problem(
+            "evaluation.compared_simulations",
+            f"is {evaluation.compared_simulations}, but {lack}: it compares the scores of a single "
+            "player's tree search",
+            "set it to 0",
+        )
+
+
 def gatekeeping_problems(config: Config, facts: Facts) -> Iterator[Problem]:
     """Yields each problem with the matches between a run's own weights."""
     lack = None
