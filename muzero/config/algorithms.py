@@ -36,6 +36,7 @@ FEATURES = {
         "evaluation.num_simulations=4",
         {
             "evaluation.num_simulations": 0,
+            "evaluation.training_simulations": None,
             "evaluation.compared_simulations": 0,
             "search.pipelined": False,
         },

@@ -63,9 +63,9 @@ COUPLINGS = {
         "with a single-player layout, self-play and evaluation use that search",
         needs_change=True,
     ),
-    "search_choice": Coupling(
+    "stated_evaluation": Coupling(
         ("evaluation.num_simulations", "search.num_simulations"),
-        "with sprites, a finished run does not choose between its search and its policy",
+        "with sprites or dice, a run does not choose other simulations for some evaluations",
     ),
     "local": Coupling(
         ("runtime", "runtime.kind", "runtime.overlap", "selfplay.weights_interval"),

@@ -26,8 +26,12 @@ def searched_note(search: SearchConfig) -> str:
 
 def keep_explicit(config: Config, names: Collection[str]) -> None:
     """Keeps a saved run from switching against the settings `names` of a command."""
-    if "evaluation.num_simulations" in names and "evaluation.compared_simulations" not in names:
-        config.evaluation.compared_simulations = 0
+    if "evaluation.num_simulations" in names:
+        if "evaluation.training_simulations" not in names:
+            config.evaluation.training_simulations = None
+        if "evaluation.compared_simulations" not in names:
+            config.evaluation.compared_simulations = 0
+
     search = config.search
     if "search.max_depth" in names:
         search.max_learned_depth = None

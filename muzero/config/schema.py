@@ -289,6 +289,10 @@ class EvaluationConfig:
     """
     num_simulations: int | None = limited(None, AT_LEAST_0)
     """Simulations per move; null uses `search.num_simulations`, and 0 plays without search."""
+    training_simulations: int | None = limited(None, AT_LEAST_1)
+    """Replaces `num_simulations` in the evaluations during training, and limits those of their
+    rating matches. null changes neither.
+    """
     compared_simulations: int = limited(0, AT_LEAST_0)
     """With one player: a finished run plays `games` new episodes with this many simulations and
     [without a search](evaluation.md#search-or-policy), and sets `num_simulations` to whichever

@@ -399,6 +399,7 @@ evaluation:
   elo: false
   strength_fraction: 0.0
   compared_simulations: 0
+  training_simulations: null
   games: 100
   num_simulations: null
   graph_simulations: 0

@@ -139,8 +139,17 @@ def for_evaluation(builder: Builder) -> Builder:
     return replace(changed, device=builder.device)
 
 
+def for_training(builder: Builder) -> Builder:
+    """Returns the builder for the evaluations during training, which search less."""
+    evaluation = builder.config.evaluation
+    if evaluation.training_simulations is not None:
+        evaluation = replace(evaluation, num_simulations=evaluation.training_simulations)
+        builder = replace(builder, config=replace(builder.config, evaluation=evaluation))
+    return with_short_plans(builder)
+
+
 def with_short_plans(builder: Builder) -> Builder:
-    """Returns the builder for evaluations during training, in which many searches fail."""
+    """Limits the graph search, for evaluations in which many searches fail."""
     evaluation = builder.config.evaluation
     if evaluation.graph_simulations <= SHORT_PLANS:
         return builder

@@ -70,9 +70,10 @@ def performance(results: Sequence[tuple[float, Verdict]]) -> Rating:
 def make_judge(builder: Builder) -> Gatekeeper:
     """Returns the player of the rating matches."""
     evaluation = builder.config.evaluation
+    simulations = min(evaluation.training_simulations or SIMULATIONS, SIMULATIONS)
     match = GatekeepingConfig(
         games=evaluation.games + evaluation.games % 2,
-        num_simulations=0 if evaluation.num_simulations == 0 else SIMULATIONS,
+        num_simulations=0 if evaluation.num_simulations == 0 else simulations,
         max_opening_moves=evaluation.max_opening_moves,
     )
     return Gatekeeper(replace(builder, config=replace(builder.config, gatekeeping=match)))

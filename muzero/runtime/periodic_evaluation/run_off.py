@@ -22,8 +22,8 @@ from muzero.runtime.match_side import with_dynamics
 from muzero.runtime.periodic_evaluation.evaluator import (
     RunEvaluator,
     as_metrics,
+    for_training,
     objective,
-    with_short_plans,
 )
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Match
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
@@ -104,7 +104,7 @@ def _measure(
     builder: Builder, step: int, weights: dict[str, Tensor], dynamics: str | None
 ) -> tuple[float, float]:
     """Returns a checkpoint's objective in new games, and its standard error."""
-    evaluator = RunEvaluator(with_short_plans(with_dynamics(builder, dynamics)))
+    evaluator = RunEvaluator(for_training(with_dynamics(builder, dynamics)))
     games = builder.config.evaluation.games
     results = [as_metrics(evaluator.evaluate(weights, step, fresh_seed=seed)) for seed in SEEDS]
     error = fmean(_error(each, games) for each in results) / math.sqrt(len(SEEDS))

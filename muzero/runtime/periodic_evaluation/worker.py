@@ -24,8 +24,8 @@ from muzero.runtime.periodic_evaluation.constant import constant_score
 from muzero.runtime.periodic_evaluation.evaluator import (
     RunEvaluator,
     for_evaluation,
+    for_training,
     make_pictures,
-    with_short_plans,
 )
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper
 from muzero.runtime.periodic_evaluation.no_progress import ProgressCheck
@@ -94,7 +94,7 @@ class EvaluationWorker:
 
     def __init__(self, builder: Builder, *, is_remote: bool = True) -> None:
         self._is_remote = is_remote
-        self._builder = builder = with_short_plans(for_evaluation(builder))
+        self._builder = builder = for_training(for_evaluation(builder))
         self._evaluator, self._progress = RunEvaluator(builder), ProgressCheck(builder)
         self._revision: Revision | None = None
 
@@ -109,7 +109,7 @@ class EvaluationWorker:
             task.revision.apply(self._builder.config)
             vars(self).pop("_judge", None)
             vars(self).pop("_pictures", None)
-            self._evaluator = RunEvaluator(with_short_plans(self._builder))
+            self._evaluator = RunEvaluator(for_training(self._builder))
         weights = to_tensors(task.weights)
         try:
             with deferred_warnings() as warnings:

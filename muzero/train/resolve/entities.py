@@ -116,7 +116,7 @@ def _keep_stated_search(command: Command) -> Command:
 def _keep_stated_evaluation(command: Command) -> Command:
     """Drops the final comparison, whose result would replace the command's simulations."""
     is_compared = command.chosen.get("evaluation.compared_simulations")
-    if not is_compared or (coupled := command.coupled("search_choice")) is None:
+    if not is_compared or (coupled := command.coupled("stated_evaluation")) is None:
         return command
     return coupled.choose({"evaluation.compared_simulations": 0}, "the command sets the search")
 

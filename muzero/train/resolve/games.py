@@ -40,6 +40,8 @@ MATCHES: Settings = {
     "evaluation.games": 40,
     "evaluation.max_opening_moves": 4,
 }
+DICE_EVALUATION: Settings = {"evaluation.num_simulations": 16, "evaluation.training_simulations": 1}
+"""One simulation already costs several searches of self-play, which uses fewer draws."""
 
 
 def fit_channels(command: Command) -> Command:
@@ -80,7 +82,20 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     command = _fit_search(_fit_capacity(command, spec), spec, task)
     if follows_rule or (isinstance(config.env, GymConfig) and "experiment" not in command.given):
         command = fit_evaluation(command, spec)
-    return _fit_schedule(command, spec, task) if follows_rule else command
+    if not follows_rule:
+        return command
+    return _fit_schedule(_fit_dice_evaluation(command, task), spec, task)
+
+
+def _fit_dice_evaluation(command: Command, task: TaskDescription) -> Command:
+    """Keeps the evaluations of a game with chance from taking longer than its training."""
+    config = command.config
+    is_shallow = 1 in (config.selfplay.max_depth, config.search.max_depth)
+    if not (task.has_chance and is_shallow and config.search.kind == "gumbel"):
+        return command
+    if coupled := command.coupled("stated_evaluation"):
+        return coupled
+    return command.choose(DICE_EVALUATION, "one simulation values every move for several draws")
 
 
 def _fit_schedule(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
