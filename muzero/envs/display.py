@@ -11,6 +11,17 @@ from muzero.envs.states import State
 LETTERS = "abcdefghijklmnopqrstuvwxyz"
 
 
+class Source(NamedTuple):
+    """What one number of a flattened observation stands for."""
+
+    name: str
+    """Its part of the observation."""
+    value: int | None = None
+    """In a one-hot encoding: the value that it marks."""
+    choice: int = 0
+    """Equal for the numbers of one such encoding."""
+
+
 @dataclass(frozen=True, slots=True)
 class Cell:
     """The piece on a cell."""

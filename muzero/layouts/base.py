@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from muzero.config.networks import NetworkConfig
     from muzero.config.schema import Config
     from muzero.envs.base import EnvSpec
-    from muzero.envs.display import Board
+    from muzero.envs.display import Board, Source
     from muzero.envs.layout import FrameLayout
     from muzero.envs.task.conversion import Fault
     from muzero.envs.task.description import TaskDescription
@@ -314,12 +314,12 @@ class GameLayout(BaseLayout):
         """The positions at which the network computes features, for estimates of its cost."""
         return 1
 
-    def diagram(self, games: Games, names: Sequence[str]) -> Diagram | None:
+    def diagram(self, games: Games, sources: Sequence[Source]) -> Diagram | None:
         """Returns the board on which a person plays, or None.
 
         Args:
             games: A few random ones.
-            names: `[V]` the part of the observation that each number of a frame belongs to.
+            sources: `[V]` what each number of a frame stands for.
         """
         return None
 

@@ -272,6 +272,35 @@ class Race(Game):
         return {5: "step", 6: "<b>roll</b>"}[action]
 
 
+class Crosshair(Game):
+    """Two dice name a row and a column, in which to take a square. Three in one of them win."""
+
+    action_space = spaces.Discrete(16)
+    observation_space = spaces.Dict(
+        board=codes(-1, 1, 4, 4), dice=spaces.MultiDiscrete([4, 4], start=[1, 1])
+    )
+
+    def start(self):
+        self.board = np.zeros((4, 4), np.int8)
+        self.dice = self.np_random.integers(1, 5, 2)
+
+    def moves(self):
+        rows, columns = np.indices((4, 4)) + 1
+        is_named = (rows == self.dice[0]) | (columns == self.dice[1])
+        return np.flatnonzero(is_named & (self.board == 0)).tolist()
+
+    def play(self, action):
+        self.board.flat[action] = 1 - 2 * self.player
+        own = self.board == 1 - 2 * self.player
+        if max(*own.sum(0), *own.sum(1)) == 3:
+            return 1.0
+        self.dice = self.np_random.integers(1, 5, 2)
+        return self.pass_turn()
+
+    def see(self):
+        return {"board": self.board.copy(), "dice": self.dice.copy()}
+
+
 class Auction(Game):
     """Buy the cards of a market with coins. It has no board, and one number is a real one."""
 

@@ -89,11 +89,18 @@ def test_a_move_changes_few_entries_in_the_view_of_its_player(name):
 @pytest.mark.medium
 def test_the_caption_shows_the_phase_and_the_turn_of_both_players():
     game, reader = reader_of("IslandsWithTurn")
-    one_hot = ("1 0", "0 1")
     for state, _ in positions(game):
         env = game.row_at(state.node).unwrapped
-        expected = f"phase: {one_hot[env.phase]}; turn: {one_hot[env.player]};"
+        expected = f"phase: {env.phase}; turn: {env.player};"
         assert expected in reader.read(state).as_text()
+
+
+@pytest.mark.medium
+def test_the_caption_shows_the_faces_of_dice():
+    game, reader = reader_of("Crosshair")
+    for state, _ in positions(game):
+        first, second = game.row_at(state.node).unwrapped.dice
+        assert reader.read(state).caption.startswith(f"dice: {first} {second}")
 
 
 @pytest.mark.medium

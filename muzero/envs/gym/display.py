@@ -7,6 +7,7 @@ shown by the game's `render()`, or else as its observation.
 import contextlib
 import io
 import logging
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
@@ -18,8 +19,9 @@ import numpy.typing as npt
 from gymnasium import spaces
 from gymnasium.error import DependencyNotInstalled
 
-from muzero.envs.display import Board, MoveText, as_image
+from muzero.envs.display import Board, MoveText, Source, as_image
 from muzero.envs.gym.adapter import Row, make_row
+from muzero.envs.gym.frames import Leaf
 from muzero.envs.gym.game import GymGame, GymPosition, Node
 from muzero.envs.task.games import Games, flat_frame
 from muzero.layouts.base import GameLayout
@@ -39,8 +41,7 @@ class GymReader:
         self._game = game
         layout = GameLayout.of(game.spec) if game.spec.state_layout else None
         leaves = [leaf for each in game.scratch.frames.converters for leaf in each.leaves]
-        names = [".".join(map(str, path)) for path, x in leaves for _ in range(spaces.flatdim(x))]
-        self._diagram = None if layout is None else layout.diagram(self._sample(), names)
+        self._diagram = None if layout is None else layout.diagram(self._sample(), _sources(leaves))
         self._moves: WeakKeyDictionary[Node, dict[int, MoveText]] = WeakKeyDictionary()
         self._rendered: dict[Row, Node] = {}
 
@@ -153,6 +154,23 @@ class GymReader:
                 return None
         is_image = isinstance(shown, np.ndarray) and row.render_mode == "rgb_array"
         return shown if is_image or isinstance(shown, str) else printed.getvalue().rstrip() or None
+
+
+def _sources(leaves: Sequence[Leaf]) -> list[Source]:
+    """Returns what each number stands for, once Gymnasium has flattened these parts."""
+    sources: list[Source] = []
+    for path, space in leaves:
+        name = ".".join(map(str, path))
+        if not isinstance(space, spaces.Discrete | spaces.MultiDiscrete):
+            sources += [Source(name)] * spaces.flatdim(space)
+            continue
+        sizes = space.n if isinstance(space, spaces.Discrete) else space.nvec
+        for start, size in zip(
+            np.ravel(space.start).tolist(), np.ravel(sizes).tolist(), strict=True
+        ):
+            choice = len(sources)
+            sources += [Source(name, start + offset, choice) for offset in range(size)]
+    return sources
 
 
 def _path(before: Board, after: Board, anchor: list[int], player: int) -> tuple[list[int], int]:

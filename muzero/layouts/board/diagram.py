@@ -29,7 +29,7 @@ _TOKENS = "XO"
 class BoardDiagram:
     """Implements `Diagram`. A position is `[P, N]`, in the view of player 0."""
 
-    def __init__(self, board: Board, games: Games, names: Sequence[str]) -> None:
+    def __init__(self, board: Board, games: Games, sources: Sequence[display.Source]) -> None:
         self._board = board
         self._views = [
             Planes(board.height, board.width, entries, levels, board.is_binary)
@@ -38,7 +38,9 @@ class BoardDiagram:
         self.has_several_moves_per_cell = board.num_square_options > 1
         entries = board.entries[0]
         is_number = (entries == entries[:, :1]).all(1)
-        self._names = [names[x] if x < len(names) else "" for x in entries[:, 0]]
+        unnamed = display.Source("")
+        self._sources = [sources[x] if x < len(sources) else unnamed for x in entries[:, 0]]
+        self._names = [source.name for source in self._sources]
         self._is_choice = self._find_choices(games, is_number)
         seen = np.stack(list(map(self.read, games.frames, games.players.tolist(), strict=True)))
         self._pieces = self._find_pieces(seen, games, ~is_number)
@@ -117,12 +119,18 @@ class BoardDiagram:
         return "" if is_only_number else display.LETTERS[mark % 26]
 
     def _caption(self, amounts: FloatArray) -> str:
-        numbers: dict[str, list[str]] = {}
+        numbers: dict[str, dict[int, str]] = {}
         for planes in self._numbers:
-            name = self._names[planes[0]] or "numbers"
-            number = self._lowest(planes) + amounts[planes].sum()
-            numbers.setdefault(name, []).append(f"{number:.3g}")
-        parts = [f"{name}: {' '.join(values)}" for name, values in numbers.items()]
+            source = self._sources[planes[0]]
+            shown = numbers.setdefault(source.name or "numbers", {})
+            amount = amounts[planes].sum()
+            if source.value is None:
+                shown[-1 - len(shown)] = f"{self._lowest(planes) + amount:.3g}"
+            elif amount > 0:
+                shown[source.choice] = str(source.value)
+            else:
+                shown.setdefault(source.choice, "?")  # a value may have no plane
+        parts = [f"{name}: {' '.join(shown.values())}" for name, shown in numbers.items()]
         parts += [
             f"{self._letter(index) or 'digits'} = {self._names[planes[0]]}"
             for index, planes in enumerate(self._marks)

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from muzero.config.environments import EnvConfig
     from muzero.config.networks import NetworkConfig
     from muzero.config.schema import Config
+    from muzero.envs.display import Source
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
     from muzero.envs.task.games import Games
@@ -252,11 +253,11 @@ class Board(GameLayout):
 
         return find if len(bits) or codes else None
 
-    def diagram(self, games: Games, names: Sequence[str]) -> Diagram:
+    def diagram(self, games: Games, sources: Sequence[Source]) -> Diagram:
         """Returns the board on which a person plays."""
         from muzero.layouts.board.diagram import BoardDiagram
 
-        return BoardDiagram(self, games, names)
+        return BoardDiagram(self, games, sources)
 
 
 def _has_same_sizes(source: Config, config: Config) -> bool:
