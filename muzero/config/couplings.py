@@ -64,8 +64,8 @@ COUPLINGS = {
         needs_change=True,
     ),
     "stated_evaluation": Coupling(
-        ("evaluation.num_simulations", "search.num_simulations"),
-        "with sprites or dice, a run does not choose other simulations for some evaluations",
+        ("evaluation.num_simulations",),
+        "all evaluations use that search, and a run on sprites does not compare it with its policy",
     ),
     "local": Coupling(
         ("runtime", "runtime.kind", "runtime.overlap", "selfplay.weights_interval"),

@@ -26,11 +26,13 @@ def searched_note(search: SearchConfig) -> str:
 
 def keep_explicit(config: Config, names: Collection[str]) -> None:
     """Keeps a saved run from switching against the settings `names` of a command."""
-    if "evaluation.num_simulations" in names:
-        if "evaluation.training_simulations" not in names:
-            config.evaluation.training_simulations = None
-        if "evaluation.compared_simulations" not in names:
-            config.evaluation.compared_simulations = 0
+    evaluation = config.evaluation
+    sets_simulations = "evaluation.num_simulations" in names
+    if sets_simulations and "evaluation.compared_simulations" not in names:
+        evaluation.compared_simulations = 0
+    sets_test = "evaluation.opponents" in names or "evaluation.exhaustive" in names
+    if (sets_simulations or sets_test) and "evaluation.training_simulations" not in names:
+        evaluation.training_simulations = None
 
     search = config.search
     if "search.max_depth" in names:

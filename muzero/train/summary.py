@@ -142,6 +142,8 @@ def _search(config: Config, spec: EnvSpec) -> str:
         effort = "every legal move" if values_all else _effort(config, selfplay, depth)
         roles = {"self-play": effort} | roles
     efforts = ", ".join(f"{effort} in {role}" for role, effort in roles.items())
+    if count := config.evaluation.training_simulations:
+        efforts += f" ({count} during training)"
     if config.network.has_action_values:
         return (
             "the agent has no model or search as in MuZero; a one-step model only corrects its "

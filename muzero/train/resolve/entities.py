@@ -87,7 +87,7 @@ def fit(command: Command) -> Command:
         per_sample = command.config.reanalyze.imagined_per_sample / USES_PER_TARGET
         settings["reanalyze.max_share"] = reanalyze_share(command.config, per_sample)
     command = command.choose(settings, "training tries actions once each, in many positions")
-    command = fit_imagined_simulations(_keep_stated_search(_keep_stated_evaluation(command)))
+    command = fit_imagined_simulations(_keep_stated_evaluation(_keep_stated_search(command)))
     reuses = effort is None and config.replay.max_env_steps is None
     names = ["replay.samples_per_insert", "reanalyze.max_share"] if reuses else []
     command = fit_schedule(command, Games(spec), names)
@@ -115,10 +115,13 @@ def _keep_stated_search(command: Command) -> Command:
 
 def _keep_stated_evaluation(command: Command) -> Command:
     """Drops the final comparison, whose result would replace the command's simulations."""
-    is_compared = command.chosen.get("evaluation.compared_simulations")
-    if not is_compared or (coupled := command.coupled("stated_evaluation")) is None:
+    if not command.chosen.get("evaluation.compared_simulations"):
         return command
-    return coupled.choose({"evaluation.compared_simulations": 0}, "the command sets the search")
+    coupled = command.coupled("stated_evaluation")
+    if coupled is None and command.config.evaluation.num_simulations is not None:
+        return command
+    reason = "the command sets the search"
+    return (coupled or command).choose({"evaluation.compared_simulations": 0}, reason)
 
 
 def _fit_transition(command: Command) -> Command:

@@ -40,8 +40,10 @@ MATCHES: Settings = {
     "evaluation.games": 40,
     "evaluation.max_opening_moves": 4,
 }
-DICE_EVALUATION: Settings = {"evaluation.num_simulations": 16, "evaluation.training_simulations": 1}
-"""One simulation already costs several searches of self-play, which uses fewer draws."""
+DEEPENING_SIMULATIONS = 16
+"""Of an agent that values every move. They cost at least as much as a tree's 64."""
+TREE_SIMULATIONS = 8
+"""Of the evaluations during training. Self-play begins with as many."""
 
 
 def fit_channels(command: Command) -> Command:
@@ -84,18 +86,27 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
         command = fit_evaluation(command, spec)
     if not follows_rule:
         return command
-    return _fit_schedule(_fit_dice_evaluation(command, task), spec, task)
+    return _fit_schedule(_fit_evaluation_search(command), spec, task)
 
 
-def _fit_dice_evaluation(command: Command, task: TaskDescription) -> Command:
-    """Keeps the evaluations of a game with chance from taking longer than its training."""
-    config = command.config
-    is_shallow = 1 in (config.selfplay.max_depth, config.search.max_depth)
-    if not (task.has_chance and is_shallow and config.search.kind == "gumbel"):
-        return command
+def _fit_evaluation_search(command: Command) -> Command:
+    """Keeps the evaluations of a long game, or one with dice, from outlasting its training."""
     if coupled := command.coupled("stated_evaluation"):
         return coupled
-    return command.choose(DICE_EVALUATION, "one simulation values every move for several draws")
+    config, search = command.config, command.config.search
+    if config.evaluation.num_simulations is None:  # the command's search applies
+        return command
+
+    depth = search.max_depth if search.max_learned_depth is None else None  # with either dynamics
+    values_every_move = 1 in (config.selfplay.max_depth, depth) and search.kind == "gumbel"
+    if values_every_move:
+        settings = {"evaluation.num_simulations": DEEPENING_SIMULATIONS}
+        command = command.choose(settings, "each simulation values every move")
+
+    if config.evaluation.opponents != ["random"] or config.evaluation.exhaustive:
+        return command
+    settings = {"evaluation.training_simulations": 1 if values_every_move else TREE_SIMULATIONS}
+    return command.choose(settings, "the search of self-play is enough against random play")
 
 
 def _fit_schedule(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:

@@ -1,4 +1,4 @@
-"""With dice, the evaluations during training search less than the run's agent."""
+"""The evaluations against random play during training search less than the run's agent."""
 
 import pytest
 
@@ -20,10 +20,14 @@ EINSTEIN = "env=open_spiel env.game=einstein_wurfelt_nicht"
         (EINSTEIN, "network=board", (16, 1)),
         (RACE, "evaluation.num_simulations=16", (16, None)),
         (RACE, "search.num_simulations=30", (None, None)),
-        ("counts", "", (16, None)),
+        ("counts", "", (16, 1)),
+        ("board", "", (64, 8)),
+        ("board", "search.max_depth=1", (16, 1)),
+        ("board", "evaluation.opponents=[rollout:10]", (64, None)),
+        ("env=open_spiel env.game=tic_tac_toe", "evaluation.exhaustive=true", (64, None)),
     ],
 )
-def test_only_a_game_with_dice_gets_cheaper_evaluations(task, settings, simulations):
+def test_only_evaluations_against_random_play_search_less(task, settings, simulations):
     evaluation = resolved(task, settings).evaluation
     assert (evaluation.num_simulations, evaluation.training_simulations) == simulations
 
@@ -46,5 +50,6 @@ def test_matches_and_ratings_during_training_use_one_simulation(tmp_path, monkey
     agent.choose(observation, info)
     assert 1 < max(most) <= 16
 
-    stated = load_config(run.folder, ["evaluation.num_simulations=4"]).evaluation
-    assert (stated.num_simulations, stated.training_simulations) == (4, None)
+    for setting in ("num_simulations=4", "opponents=[rollout:10]"):
+        resumed = load_config(run.folder, [f"evaluation.{setting}"])
+        assert resumed.evaluation.training_simulations is None
