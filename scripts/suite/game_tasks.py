@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from suite import open_spiel_games, scoring
 from suite.agents import nfsp_leduc
+from suite.compute import COMPUTE
 from suite.dice import DICE_GAMES
 from suite.papers import PAPERS
 from suite.plain import against_plain, plain
@@ -128,6 +129,7 @@ GAME_GROUPS: dict[str, dict[str, Task]] = {
         "BreakthroughMoves": _few_moves("breakthrough(rows=6,columns=6)"),
     },
     "longer_runs": {"ConnectFour": _game("connect_four")},
+    "compute": COMPUTE,
     "papers": PAPERS,
     "small_boards": {"Hex": _game("hex(board_size=5)"), "SmallGo": _game("go(board_size=5)")},
     "board_recipes": {

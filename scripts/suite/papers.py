@@ -32,7 +32,8 @@ def position_files() -> list[Path]:
     return files
 
 
-def _train(settings: str, trial: Trial) -> Result:
+def train_for_grading(settings: str, trial: Trial) -> Result:
+    """Trains, unless the test sets or the solver are missing."""
     from muzero.evaluation.connect_four import ConnectFourSolver
 
     # Without these, the training would be in vain.
@@ -68,7 +69,7 @@ PAPERS = {
     "ConnectFourPapers": Task(
         "env=connect_four evaluation=none",
         graded,
-        {name: partial(_train, settings) for name, (_, settings) in AGENTS.items()},
+        {name: partial(train_for_grading, settings) for name, (_, settings) in AGENTS.items()},
         minutes=30,
         episodes=100,
         seeds=(3,),
