@@ -10,7 +10,7 @@ follow `games`), and `<!-- generated: good -->` the source of each good score.
 `<!-- generated: controlled GROUP -->` shows each game's points next to those of the controls.
 `<!-- generated: atari_100k KIND -->` shows its `games`, `aggregates`, `ablation` or `search`.
 `<!-- generated: papers -->` compares the papers' algorithms with the default.
-`--figure` also plots the small tasks of one player.
+`<!-- generated: compute -->` shows strength against compute, which `--figure` also plots.
 """
 
 import argparse
@@ -23,7 +23,7 @@ from typing import Any
 import numpy as np
 from manual.results_appendix import appendix, markdown
 from manual.results_atari import atari_rows
-from manual.results_figure import draw
+from manual.results_compute import compute_rows, draw
 from manual.results_games import (
     MEASURES,
     controlled_rows,
@@ -106,6 +106,8 @@ def table(runs: list[Run], *words: str) -> str:
             rows = games_rows(runs)
         case ("controlled", group):
             rows = controlled_rows(runs, group)
+        case ("compute",):
+            rows = compute_rows(runs)
         case ("papers",):
             rows = papers_rows(runs)
         case ("seats",):

@@ -216,3 +216,29 @@ def test_new_records_can_be_traced():
     for run in traced:
         assert re.fullmatch("[0-9a-f]{8,}", run["commit"])
         assert run["cpu"] and run["algorithm"] and run["task"] in run["command"]
+
+
+def test_compute_table_and_figure_order_the_budgets(tmp_path):
+    pytest.importorskip("matplotlib")
+    results = {
+        "16min/OthelloCompute/muzero_5": {"points": {"GRhino 1": 0.9, "GRhino 3": 0.4}},
+        "4min/OthelloCompute/muzero_5": {"points": {"GRhino 1": 0.5}},
+        "4min/OthelloCompute/muzero_6": {"points": {"GRhino 1": 0.6}},
+        "4min/ConnectFourCompute/muzero_5": {"points": {"alphabeta:4": 1.0}, "mistakes": 0.051},
+        "4min/HexCompute/muzero_5": {"points": {"rollout:10000": 0.7}},
+        "30min/ConnectFourPapers/gumbel_muzero_5": {"points": {}, "mistakes": 0.13},
+    }
+    controlled_table(tmp_path, results)
+    page, figure = tmp_path / "page.md", tmp_path / "figure.svg"
+    page.write_text("<!-- generated: compute -->\n\n")
+    assert make_results("--page", page, "--figure", figure) == ""
+
+    assert page.read_text().splitlines()[2:] == [
+        "| Game | Measure | 4 min | 16 min |",
+        "| --- | --- | --- | --- |",
+        "| Connect Four | Mistakes | 5.1 % |  |",
+        "| Othello | Points against GRhino 1 | 50 %; 60 % | 90 % |",
+        "| Othello | Points against GRhino 3 |  | 40 % |",
+        "| Hex 7x7 | Points against rollout:10000 | 70 % |  |",
+    ]
+    assert all(label in figure.read_text() for label in ("Gumbel MuZero", "Against GRhino 3"))
