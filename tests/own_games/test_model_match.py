@@ -52,11 +52,11 @@ def test_a_damaged_result_names_its_remedy(tmp_path, text):
 
 @pytest.mark.parametrize(
     ("command", "least"),
-    [(TICTACTOE, 1_920), ((*TICTACTOE, "evaluation.num_simulations=640"), 19_200), (PIG, 7_680)],
+    [(TICTACTOE, 960), ((*TICTACTOE, "evaluation.num_simulations=640"), 9_600), (PIG, 3_840)],
 )
 def test_a_more_expensive_search_needs_a_longer_run_for_its_match(command, least):
     config = resolved(*command)
-    assert [affordable_rounds(config, x) for x in (least - 1, least, MANY)] == [0, 1, 4]
+    assert [affordable_rounds(config, x) for x in (least - 1, least, MANY)] == [0, 1, 8]
 
 
 def accept_any_model(patch):
@@ -70,7 +70,7 @@ def trained(tmp_path_factory):
     folder = tmp_path_factory.mktemp("match") / "run"
     with pytest.MonkeyPatch.context() as patch:
         accept_any_model(patch)
-        patch.setattr(model_match, "affordable_rounds", lambda *_: 2)
+        patch.setattr(model_match, "affordable_rounds", lambda *_: 4)
         own = "runtime.overlap=false", "evaluation.num_simulations=32", "evaluation.games=0"
         muzero.train(*OWN, *SHORT, *own, f"run_dir={folder}")
     return folder
@@ -113,9 +113,9 @@ def test_a_resume_keeps_training_with_the_model(run, monkeypatch):
     ("points", "error", "dynamics", "rounds"),
     [
         (0.5, 0.02, "learned", 1),
-        (0.46, 0.01, "learned", 4),
-        (0.44, 0.07, "learned", 4),
-        (0.44, 0.04, "rules", 4),
+        (0.46, 0.01, "learned", 8),
+        (0.44, 0.07, "learned", 8),
+        (0.44, 0.04, "rules", 8),
         (0.3, 0.07, "rules", 1),
     ],
 )

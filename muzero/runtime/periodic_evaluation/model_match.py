@@ -35,7 +35,8 @@ logger = logging.getLogger(__name__)
 
 NEEDED_POINTS = 0.45
 """A model with this fraction of the points is as good as the rules, for practical purposes."""
-GAMES_PER_ROUND, MAX_ROUNDS = 48, 4
+GAMES_PER_ROUND, MAX_ROUNDS = 24, 8
+"""One round is enough to expose a model that loses most of its games."""
 OPENING_MOVES = 4
 WORK_FRACTION = 0.1
 """Of the run's work, the most that the match adds. A run that cannot afford a round has none."""
