@@ -21,6 +21,28 @@ class _Branch(NamedTuple):
     """For the chance events that follow it."""
 
 
+class _Event:
+    """The outcomes of a chance node, prepared for sampling."""
+
+    def __init__(self, outcomes: Outcomes) -> None:
+        self.outcomes = outcomes
+        self.possible = [(outcome, share) for outcome, share in outcomes if share > 0.0]
+        self.limits = list(accumulate(share for _, share in self.possible[:-1]))
+        """The cumulative probabilities between the possible outcomes."""
+
+
+_EVENTS: dict[int, _Event] = {}
+"""The latest event with each number of outcomes. Five dice have 7,776, and recur in every turn."""
+
+
+def _event_of(state: pyspiel.State) -> _Event:
+    outcomes = state.chance_outcomes()
+    event = _EVENTS.get(len(outcomes))
+    if event is None or event.outcomes != outcomes:
+        event = _EVENTS[len(outcomes)] = _Event(outcomes)
+    return event
+
+
 class SharedChance:
     """Gives each move the same outcomes, if the same ones are possible.
 
@@ -31,7 +53,7 @@ class SharedChance:
 
     def __init__(self, draws: Draws) -> None:
         self._draws = draws
-        self._known: dict[Draws, tuple[Outcomes, list[_Branch], bool]] = {}
+        self._known: dict[tuple[_Event, Draws], tuple[list[_Branch], bool]] = {}
         self._has_sampled = False
 
     def resolve(
@@ -56,12 +78,11 @@ class SharedChance:
         weights: list[float],
     ) -> None:
         while state.is_chance_node():
-            outcomes = state.chance_outcomes()
-            known = self._known.get(draws)
-            if known is None or known[0] != outcomes:
-                known = self._known[draws] = outcomes, *self._branches(outcomes, draws)
-            self._has_sampled |= known[2]
-            *others, last = known[1]
+            key = _event_of(state), draws
+            if key not in self._known:
+                self._known[key] = self._branches(*key)
+            (*others, last), is_sampled = self._known[key]
+            self._has_sampled |= is_sampled
             for outcome, share, later in others:
                 self._resolve(state.child(outcome), weight * share, later, states, weights)
             state.apply_action(last.outcome)
@@ -70,12 +91,11 @@ class SharedChance:
         states.append(state)
         weights.append(weight)
 
-    def _branches(self, outcomes: Outcomes, draws: Draws) -> tuple[list[_Branch], bool]:
+    def _branches(self, event: _Event, draws: Draws) -> tuple[list[_Branch], bool]:
         """Returns the outcomes to follow, and whether they are a sample."""
         rng, count = Random(draws.key), draws.size
-        shares = [(outcome, share) for outcome, share in outcomes if share > 0.0]
+        shares, limits = event.possible, event.limits
         if is_sampled := len(shares) > count:
-            limits = list(accumulate(share for _, share in shares[:-1]))
             offset = rng.random()
             hits = Counter(bisect(limits, (index + offset) / count) for index in range(count))
             shares = [(shares[index][0], hit / count) for index, hit in hits.items()]
