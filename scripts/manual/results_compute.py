@@ -55,18 +55,19 @@ def draw(runs: list[Run], path: Path) -> None:
     for axes, task in zip(figure.subplots(1, len(COMPUTE)), COMPUTE, strict=True):
         own = curves(runs, task)
         is_graded = MISTAKES in own
-        lines = [("Default" if is_graded else f"Against {x}", y, "o-") for x, y in own.items()]
-        for label, curve, style in (*lines, *(_baselines(runs) if is_graded else ())):
+        lines = [("Default" if is_graded else x, y, "o-") for x, y in own.items()]
+        lines += _baselines(runs) if is_graded else []
+        for label, curve, style in lines:
             axes.plot(list(curve), list(map(mean, curve.values())), style, label=label)
 
-        budgets = sorted({minutes for curve in own.values() for minutes in curve})
+        budgets = sorted({minutes for _, curve, _ in lines for minutes in curve})
         axes.set(title=TITLES[task], xlabel="Minutes on one core", xscale="log")
         axes.set(ylabel="Mistakes, % (lower is better)" if is_graded else "Points, %")
         axes.set_ylim(0, None if is_graded else 100)
         axes.set_xticks(budgets, [f"{minutes:g}" for minutes in budgets])
         axes.minorticks_off()
         axes.grid(alpha=0.2)
-        axes.legend(fontsize="small")
+        axes.legend(fontsize="small", title=None if is_graded else "Opponent")
     with rc_context({"svg.fonttype": "none", "svg.hashsalt": "results"}):  # small and reproducible
         figure.savefig(path, metadata={"Date": None})
 

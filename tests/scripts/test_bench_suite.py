@@ -241,4 +241,4 @@ def test_compute_table_and_figure_order_the_budgets(tmp_path):
         "| Othello | Points against GRhino 3 |  | 40 % |",
         "| Hex 7x7 | Points against rollout:10000 | 70 % |  |",
     ]
-    assert all(label in figure.read_text() for label in ("Gumbel MuZero", "Against GRhino 3"))
+    assert all(label in figure.read_text() for label in ("Gumbel MuZero", "GRhino 3"))
