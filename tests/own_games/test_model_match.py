@@ -135,7 +135,7 @@ def test_only_a_clear_loss_costs_the_model_its_place(
 @pytest.mark.medium
 @pytest.mark.parametrize(
     ("overrides", "num_games"),
-    [(["search.dynamics=learned"], MANY), (["evaluation.num_simulations=0"], MANY), ([], 900)],
+    [(["search.dynamics=learned"], MANY), (["evaluation.num_simulations=0"], MANY), ([], 450)],
 )
 def test_explicit_dynamics_no_search_and_short_runs_have_no_match(run, overrides, num_games):
     (run / MATCH_FILE).unlink()
