@@ -9,7 +9,12 @@ from muzero.config.store import config_groups
 _DM_CONTROL = [
     pytest.mark.skipif(find_spec("dm_control") is None, reason="needs the extra `dmcontrol`"),
 ]
+_BOX2D = [pytest.mark.skipif(find_spec("Box2D") is None, reason="needs the extra `box2d`")]
 _MARKS = {
+    "bipedalwalker": _BOX2D,
+    "lunarlander": _BOX2D,
+    "lunarlander_10k": _BOX2D,
+    "lunarlander_continuous": _BOX2D,
     "atari_100k_cpu": [pytest.mark.atari],
     "pong": [pytest.mark.atari],
     "boxing": [pytest.mark.atari],

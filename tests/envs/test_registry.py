@@ -106,7 +106,7 @@ def test_a_missing_simulator_names_its_extra(monkeypatch, package, extra):
 
     monkeypatch.setattr(gymnasium, "make", make)
     with pytest.raises(ValueError, match=rf'pip install "\.\[{extra}\]"'):
-        make_env(GymConfig(id="LunarLander-v3", name="x"), 1)
+        make_env(GymConfig(id="CartPole-v1", name="x"), 1)
 
 
 @pytest.mark.parametrize("missing", ["shimmy", "dm_control"])
