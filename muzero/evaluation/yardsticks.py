@@ -24,6 +24,14 @@ class Engine(NamedTuple):
     levels: tuple[int, ...]
     """From the weakest to the strongest."""
 
+    def require(self) -> None:
+        """Raises ValueError if the program is not installed."""
+        if find_program(self.program) is None:
+            raise ValueError(
+                f"{self.program} is not installed (on Debian and Ubuntu, the package "
+                f"{self.package} provides it)"
+            )
+
 
 ENGINES = {
     "backgammon": Engine("gnubg", "gnubg", "gnubg:{}", (0, 2)),
@@ -53,11 +61,7 @@ def reference_opponents(game: Game, max_positions: int) -> list[str]:
     if is_gym_game(game):
         return []
     if engine := ENGINES.get(game.get_type().short_name):
-        if find_program(engine.program) is None:
-            raise ValueError(
-                f"{engine.program} is not installed (on Debian and Ubuntu, the package "
-                f"{engine.package} provides it)"
-            )
+        engine.require()
         return [engine.opponent.format(level) for level in engine.levels]
     with suppress(ValueError):  # minimax does not suit the game
         if is_connect_four(game) or solve(game, min(max_positions, MAX_POSITIONS)):

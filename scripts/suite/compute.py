@@ -4,7 +4,6 @@ from collections.abc import Callable
 from functools import partial
 
 from muzero.evaluation.yardsticks import ENGINES
-from muzero.host.engine_command import find_program
 from muzero.runs import Run
 from suite import papers, scoring
 from suite.task import Agent, Result, Task
@@ -19,8 +18,7 @@ ROLLOUTS = "rollout:10000"
 
 
 def _train_for_grhino(trial: Trial) -> Result:
-    if find_program(GRHINO.program) is None:  # the training would be in vain
-        raise ValueError(f"install {GRHINO.program}, from the Debian package {GRHINO.package}")
+    GRHINO.require()  # without it, the training would be in vain
     return trial.train(*trial.budget())
 
 
