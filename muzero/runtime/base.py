@@ -118,8 +118,7 @@ class Runtime(ABC):
         self.has_ended_stage &= not stop.has_signal
         if not stop.requested:
             comparison = run_off(config, self.checkpoints, self.evaluations, self.learner_step)
-            if self._has_saved_config:
-                choose_search(config, self.run_dir, self.learner_step)
+            choose_search(config, self.run_dir, self.learner_step)
             if play_model_match(config, self.run_dir, self.totals.games):
                 measure_strength(config, self.run_dir)
             table = History.of(self.run_dir).table()

@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from muzero.config.schema import Config
-from muzero.config.store import save_changes
+from muzero.config.store import CONFIG_FILE, save_changes
 from muzero.evaluation.progress import showing_progress
 from muzero.report.search_comparison import SearchComparison
 from muzero.report.writer import REPORT, write_report
@@ -36,7 +36,8 @@ def choose_search(config: Config, run_dir: Path, learner_step: int) -> None:
             comparison = _compare(config, run_dir)
         comparison.save(run_dir)
         evaluation.num_simulations = comparison.better_simulations
-        save_changes(config, run_dir, learner_step)
+        if (run_dir / CONFIG_FILE).is_file():  # a runtime that Python code built may have none
+            save_changes(config, run_dir, learner_step)
         if (run_dir / REPORT).is_file():
             write_report(run_dir)
     except StopRequested:
