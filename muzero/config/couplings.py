@@ -63,9 +63,13 @@ COUPLINGS = {
         "with a single-player layout, self-play and evaluation use that search",
         needs_change=True,
     ),
-    "stated_evaluation": Coupling(
+    "training_evaluations": Coupling(
         ("evaluation.num_simulations",),
-        "all evaluations use that search, and a run on sprites does not compare it with its policy",
+        "two players are evaluated with as many during training",
+        needs_change=True,
+    ),
+    "search_choice": Coupling(
+        ("evaluation.num_simulations",), "a run on sprites keeps its search, whatever it scores"
     ),
     "local": Coupling(
         ("runtime", "runtime.kind", "runtime.overlap", "selfplay.weights_interval"),

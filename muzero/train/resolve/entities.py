@@ -117,7 +117,7 @@ def _keep_stated_evaluation(command: Command) -> Command:
     """Drops the final comparison, whose result would replace the command's simulations."""
     if not command.chosen.get("evaluation.compared_simulations"):
         return command
-    coupled = command.coupled("stated_evaluation")
+    coupled = command.coupled("search_choice")
     if coupled is None and command.config.evaluation.num_simulations is not None:
         return command
     reason = "the command sets the search"

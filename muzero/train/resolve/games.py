@@ -91,8 +91,6 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
 
 def _fit_evaluation_search(command: Command) -> Command:
     """Keeps the evaluations of a long game, or one with dice, from outlasting its training."""
-    if coupled := command.coupled("stated_evaluation"):
-        return coupled
     config, search = command.config, command.config.search
     if config.evaluation.num_simulations is None:  # the command's search applies
         return command
@@ -105,6 +103,8 @@ def _fit_evaluation_search(command: Command) -> Command:
 
     if config.evaluation.opponents != ["random"] or config.evaluation.exhaustive:
         return command
+    if coupled := command.coupled("training_evaluations"):
+        return coupled
     settings = {"evaluation.training_simulations": 1 if values_every_move else TREE_SIMULATIONS}
     return command.choose(settings, "the search of self-play is enough against random play")
 
