@@ -125,7 +125,7 @@ def test_settings_of_every_variant_exist(suite, tmp_path):
     [
         ("FrozenLake --agents muzero --steps 200", "score_without_search"),
         ("MountainCar --agents muzero --steps 200 --set env.num_stacked_frames=2", "score"),
-        ("Pig --agents rules --opponents random --minutes 0.02", "points"),
+        ("Pig --agents rules --opponents random --minutes 0.1", "points"),
         ("kuhn --minutes 0.02", "exploitability"),
         ("Three-v0 --minutes 0.02", "score"),
         ("Rain --agents no_priorities", "score"),
