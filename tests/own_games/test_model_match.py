@@ -102,6 +102,7 @@ def test_an_agent_whose_model_loses_searches_the_rules(run, tmp_path):
 @pytest.mark.medium
 def test_a_resume_keeps_training_with_the_model(run, monkeypatch):
     accept_any_model(monkeypatch)
+    monkeypatch.setattr(base, "play_model_match", lambda *_: True)  # this model would lose it
     changes = changes_of(run, 30)
     muzero.train(f"resume={run}", "learner.num_steps=35")
     assert changes_of(run, 35) == changes and changes[-1].dynamics == "learned"
@@ -133,14 +134,21 @@ def test_only_a_clear_loss_costs_the_model_its_place(
 
 
 @pytest.mark.medium
-@pytest.mark.parametrize(
-    ("overrides", "num_games"),
-    [(["search.dynamics=learned"], MANY), (["evaluation.num_simulations=0"], MANY), ([], 450)],
-)
-def test_explicit_dynamics_no_search_and_short_runs_have_no_match(run, overrides, num_games):
+@pytest.mark.parametrize("override", ["search.dynamics=learned", "evaluation.num_simulations=0"])
+def test_explicit_dynamics_and_no_search_have_no_match(run, override):
     (run / MATCH_FILE).unlink()
-    play_model_match(load_config(run, overrides), run, num_games)
+    play_model_match(load_config(run, [override]), run, MANY)
     assert ModelMatch.of(run) is None
+
+
+@pytest.mark.medium
+def test_the_shortest_run_still_tests_its_model_in_one_cheap_round(run, monkeypatch):
+    sides, make_side = [], model_match.MatchSide
+    monkeypatch.setattr(model_match, "MatchSide", lambda *x: sides.append(x[2]) or make_side(*x))
+    (run / MATCH_FILE).unlink()
+    play_model_match(load_config(run, ["evaluation.num_simulations=6400"]), run, 10)
+    assert sides == [64, 64]
+    assert 0 < ModelMatch.of(run).games <= 24 and has_rules(run)
 
 
 @pytest.mark.medium

@@ -10,7 +10,7 @@ from muzero.cli.evaluate.ladder import play_ladder
 from muzero.config.store import load_config
 from muzero.evaluation.players import AgentPlayer
 from muzero.inference.rules import RulesModel
-from muzero.runtime import model_judge
+from muzero.runtime import base, model_judge
 from muzero.runtime.periodic_evaluation.run_off import run_off
 from muzero.selfplay.model_errors import ErrorRates
 from tests.own_games.test_switching import SHORT, TICTACTOE
@@ -33,6 +33,7 @@ def test_weights_keep_their_dynamics_in_ratings_run_offs_and_ladders(tmp_path, m
 
     monkeypatch.setattr(model_judge.ModelJudge, "update", accurate_from_step_12)
     monkeypatch.setattr(model_judge, "INTERVAL", 0)
+    monkeypatch.setattr(base, "play_model_match", lambda *_: True)  # this model would lose it
     monkeypatch.setattr(AgentPlayer, "select", noting_select)
     command = (*TICTACTOE, *SHORT, "runtime.overlap=false", "evaluation.elo=true")
     muzero.train(*command, "learner.num_steps=20", f"run_dir={tmp_path}")

@@ -39,7 +39,9 @@ GAMES_PER_ROUND, MAX_ROUNDS = 24, 8
 """One round is enough to expose a model that loses most of its games."""
 OPENING_MOVES = 4
 WORK_FRACTION = 0.1
-"""Of the run's work, the most that the match adds. A run that cannot afford a round has none."""
+"""Of the run's work, the most that the match adds, unless that is less than one round."""
+SHORT_RUN_SIMULATIONS = 64
+"""The most in such a round. Short runs have the worst models, so they cannot do without it."""
 _BRANCH = 2**31 + 5  # of the evaluation seed; nothing else uses it
 _MATCHES_PER_RUN = 40  # a round of endless games is given up at this fraction of the run's work
 
@@ -54,7 +56,7 @@ def play_model_match(config: Config, run_dir: Path, num_selfplay_games: int) -> 
         False if a signal has interrupted it.
     """
     num_rounds = affordable_rounds(config, num_selfplay_games)
-    if not (config.search.switches_dynamics and evaluation_simulations(config) and num_rounds):
+    if not (config.search.switches_dynamics and evaluation_simulations(config)):
         return True
     try:
         with GracefulStop(logger.debug), interruptible():
@@ -88,9 +90,14 @@ def _play(builder: Builder, run_dir: Path, num_rounds: int) -> ModelMatch | None
     if not is_open or why_no_matches(config.env, builder.spec):
         return None
 
+    simulations = evaluation_simulations(config)
+    if num_rounds == 0:
+        num_rounds = 1
+        simulations = min(simulations, SHORT_RUN_SIMULATIONS)
     weights = acting_weights(saved, builder)
     model, rules = (
-        MatchSide(builder, GAMES_PER_ROUND).take(*weights, each) for each in ("learned", "rules")
+        MatchSide(builder, GAMES_PER_ROUND, simulations).take(*weights, each)
+        for each in ("learned", "rules")
     )
     game = make_game(evaluated_env(config))
     setups = draw_setups(
@@ -102,7 +109,7 @@ def _play(builder: Builder, run_dir: Path, num_rounds: int) -> ModelMatch | None
     patience = EndlessGames(builder, step_limit(builder)).patience(
         saved.step,
         games=GAMES_PER_ROUND,
-        simulations=evaluation_simulations(config),
+        simulations=simulations,
         interval=0,
         num_matches=_MATCHES_PER_RUN,
     )
