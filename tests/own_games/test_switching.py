@@ -142,7 +142,8 @@ def test_a_run_switches_both_ways_and_resumes_exactly(command, scripted, tmp_pat
 
 
 @pytest.mark.medium
-def test_an_agent_whose_model_failed_acts_with_and_without_the_game(tmp_path, caplog):
+def test_an_agent_whose_model_failed_acts_with_and_without_the_game(tmp_path, caplog, monkeypatch):
+    monkeypatch.setattr(model_judge, "INTERVAL", 32)  # on some CPUs, the run checks fewer than 64
     run = muzero.train(*OWN, *SHORT, "runtime.overlap=false", f"run_dir={tmp_path / 'run'}")
     assert changes_of(run.folder, 30) == [Change(0, "rules", ErrorRates())]
     report = (run.folder / "report.html").read_text()
