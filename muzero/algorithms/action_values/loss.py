@@ -370,8 +370,9 @@ class ActionValueObjective(Objective[Predictions]):
     def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
         """Returns the losses, the accuracy of the values and of the model, and the entropy."""
         network, (value, target) = self.network, self._real_values(loss)
-        variance = target.var(correction=0)
-        unexplained = (target - value).var(correction=0) / variance.clamp(min=1e-12)
+        precise = target.double()  # float32 would round a ratio near 1 before it is subtracted
+        variance = precise.var(correction=0)
+        unexplained = (precise - value).var(correction=0) / variance.clamp(min=1e-12)
         legal = None if inputs.legal is None else inputs.legal > 0.0
         policy = network.critic.predict(loss.unrolled.latents[0], legal)[0]
         if legal is not None:
@@ -386,8 +387,8 @@ class ActionValueObjective(Objective[Predictions]):
             "value_error": (target - value).abs().mean(),
             "value_mean": value.mean(),
             "value_target_mean": target.mean(),
-            "value_target_std": variance.sqrt(),
-            "explained_variance": torch.where(variance > 1e-12, 1.0 - unexplained, 0.0),
+            "value_target_std": variance.sqrt().float(),
+            "explained_variance": torch.where(variance > 1e-12, 1.0 - unexplained, 0.0).float(),
             "policy_entropy": entropy(network.spec.actions, policy).mean(),
             "model_trust": network.model_trust(),
         }

@@ -208,8 +208,9 @@ class ActionValueStep:
         policy = self._network.critic.predict(latent, legal)[0]
         if legal is not None:
             policy[~legal] = -1e9
-        variance = float(target.var())
-        unexplained = float((target - value).var()) / max(variance, 1e-12)
+        precise = target.astype(np.float64)
+        variance = float(precise.var())
+        unexplained = float((precise - value).var()) / max(variance, 1e-12)
         entropies = entropy(self._module.spec.actions, torch.from_numpy(policy))
         return {
             "value_error": float(mean(np.abs(target - value))),
