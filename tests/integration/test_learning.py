@@ -22,9 +22,12 @@ def train(tmp_path, *overrides: str) -> list[dict]:
 
 
 def test_cartpole_reaches_475(tmp_path):
+    # The first regular evaluation can come after the task has been learned.
+    barely = "learner.num_steps=2", "learner.warmup_steps=0", "run_dir=untrained"
+    assert final_score(train(tmp_path, "experiment=cartpole", *barely, "seed=1")) < 475.0
+
     rows = train(tmp_path, "experiment=cartpole", "learner.num_steps=6000", "seed=1")
     scores = [row["evaluation/score_mean"] for row in rows if "evaluation/score_mean" in row]
-    assert scores[0] < 475.0  # not by luck from the start
     assert min(scores[-3:]) >= 475.0
 
 
