@@ -18,7 +18,7 @@ STEPS = ((0, 1), (1, 0), (1, -1), (1, 1))
 def test_each_square_gets_the_features_of_the_four_lines_through_it(height, width):
     torch.manual_seed(0)
     lines = Lines(height, width, num_planes=3, hidden_size=16)
-    planes = torch.rand(5, height, width, 3)
+    planes = torch.rand(5, height, width, 3) * torch.tensor([1, 1, 4])  # the last can overflow
     assert not lines(planes.flatten(1, 2)).any()
     lines.output.reset_parameters()
 
@@ -29,7 +29,9 @@ def test_each_square_gets_the_features_of_the_four_lines_through_it(height, widt
         squares = [(row + k * down, column + k * right) for k in range(-9, 10)]
         pieces = [planes[:, y, x] for y, x in squares if 0 <= y < height and 0 <= x < width]
         if len(pieces) >= 3:
-            hidden = lines.hidden(2 * sum(pieces) / max(height, width) ** 0.5).relu()
+            sums, side = sum(pieces), max(height, width)
+            fullness = (sums / side).clamp(max=1) ** 4
+            hidden = lines.hidden(torch.cat((2 * sums / side**0.5, 8 * fullness), 1)).relu()
             expected[:, row, column, index] = lines.output(hidden)
     assert expected.std() > 0.01
     torch.testing.assert_close(lines(planes.flatten(1, 2)), expected.flatten(1, 2).flatten(2))
@@ -46,7 +48,8 @@ def test_init_from_keeps_the_lines_of_its_source(tmp_path, setting, size):
 
 
 @pytest.mark.slow
-def test_the_model_of_quarto_learns_which_moves_win(tmp_path, monkeypatch):
+@pytest.mark.parametrize("seed", [2, 3])
+def test_the_model_of_quarto_learns_which_moves_win(tmp_path, monkeypatch, seed):
     """Without lines, it still misses over 90 % of them after ten minutes."""
     monkeypatch.syspath_prepend(Path(__file__).parents[2] / "scripts")
     run = muzero.train(
@@ -54,7 +57,7 @@ def test_the_model_of_quarto_learns_which_moves_win(tmp_path, monkeypatch):
         "env.id=suite.hard_games.quarto:SuiteQuarto-v0",
         "evaluation=none",
         "learner.num_steps=2000",
-        "seed=2",
+        f"seed={seed}",
         f"run_dir={tmp_path}/run",
     )
     assert run.metrics["model/missed_wins"][-1] < 0.1
