@@ -77,7 +77,8 @@ def test_budget_alone_solves_pendulum(tmp_path):
         # Random play never reaches the flag, and a greedy agent learns to stand still.
         ("MountainCar-v0 replay.max_env_steps=6000", -140.0),
         # 500 one-hot inputs, which get an embedding. An agent that delivers nobody scores -200.
-        ("Taxi-v4 learner.num_steps=6000", 5.0),
+        # The optimum of these episodes is 7.94. In only ten, a single detour decides the result.
+        ("Taxi-v4 learner.num_steps=6000 evaluation.games=200", 7.25),
         ("MinAtar/Breakout-v1 learner.num_steps=4000 env.max_episode_steps=2500", 12.0),
     ],
 )
