@@ -19,6 +19,7 @@ TITLES = {
 MISTAKES = "Mistakes"
 BASELINES = {"paper_muzero": "s", "gumbel_muzero": "^"}
 """The markers of the papers' algorithms, which were graded at the same positions."""
+AGENTS = {"muzero": "Default", "pgx": "Pgx, tuned"}
 
 
 def curves(runs: list[Run], task: str, agent: str = "muzero") -> dict[str, Curve]:
@@ -36,38 +37,46 @@ def curves(runs: list[Run], task: str, agent: str = "muzero") -> dict[str, Curve
 
 def compute_rows(runs: list[Run]) -> list[list[str]]:
     """Returns the table, with a column for each budget."""
-    shown = [(task, *each) for task in COMPUTE for each in curves(runs, task).items()]
+    shown = [(task, *each) for task in COMPUTE for each in _agents_curves(runs, task)]
     budgets = sorted({minutes for *_, curve in shown for minutes in curve})
-    rows = [["Game", "Measure", *(f"{minutes:g} min" for minutes in budgets)]]
-    for task, name, curve in shown:
+    rows = [["Game", "Measure", "Trainer", *(f"{minutes:g} min" for minutes in budgets)]]
+    for task, name, agent, curve in shown:
         digits = int(name == MISTAKES)
         cells = ["; ".join(f"{x:.{digits}f} %" for x in curve.get(each, ())) for each in budgets]
-        rows.append([TITLES[task], name if digits else f"Points against {name}", *cells])
+        measure = name if digits else f"Points against {name}"
+        rows.append([TITLES[task], measure, AGENTS[agent], *cells])
     return rows
 
 
+def _agents_curves(runs: list[Run], task: str) -> list[tuple[str, str, Curve]]:
+    """Returns the measure, the agent and the curve, with the agents of a measure together."""
+    found = [(name, x, curve) for x in AGENTS for name, curve in curves(runs, task, x).items()]
+    return sorted(found, key=lambda each: each[0])
+
+
 def draw(runs: list[Run], path: Path) -> None:
-    """Saves a panel for each game. A point is the mean of its seeds."""
+    """Saves a panel for each game and its strongest opponent. A point is the mean of its seeds."""
     from matplotlib import rc_context
     from matplotlib.figure import Figure
 
     figure = Figure((9, 2.9), layout="constrained")
     for axes, task in zip(figure.subplots(1, len(COMPUTE)), COMPUTE, strict=True):
-        own = curves(runs, task)
-        is_graded = MISTAKES in own
-        lines = [("Default" if is_graded else x, y, "o-") for x, y in own.items()]
+        shown = _agents_curves(runs, task)
+        measure = shown[-1][0]
+        is_graded = measure == MISTAKES
+        lines = [(AGENTS[agent], curve, "o-") for name, agent, curve in shown if name == measure]
         lines += _baselines(runs) if is_graded else []
         for label, curve, style in lines:
             axes.plot(list(curve), list(map(mean, curve.values())), style, label=label)
 
         budgets = sorted({minutes for _, curve, _ in lines for minutes in curve})
         axes.set(title=TITLES[task], xlabel="Minutes on one core", xscale="log")
-        axes.set(ylabel="Mistakes, % (lower is better)" if is_graded else "Points, %")
+        axes.set(ylabel="Mistakes, % (lower is better)" if is_graded else f"% against {measure}")
         axes.set_ylim(0, None if is_graded else 100)
         axes.set_xticks(budgets, [f"{minutes:g}" for minutes in budgets])
         axes.minorticks_off()
         axes.grid(alpha=0.2)
-        axes.legend(fontsize="small", title=None if is_graded else "Opponent")
+        axes.legend(fontsize="small")
     with rc_context({"svg.fonttype": "none", "svg.hashsalt": "results"}):  # small and reproducible
         figure.savefig(path, metadata={"Date": None})
 

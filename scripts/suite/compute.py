@@ -5,14 +5,14 @@ from functools import partial
 
 from muzero.evaluation.yardsticks import ENGINES
 from muzero.runs import Run
-from suite import papers, scoring
+from suite import papers, peers, scoring
 from suite.task import Agent, Result, Task
 from suite.trial import Trial
 
 SEED = 5
 """It has chosen no setting."""
 GRHINO = ENGINES["othello"]
-LEVELS = (1, 3)
+TITLES = {GRHINO.opponent.format(level): f"GRhino {level}" for level in (1, 3)}
 """A game against level 5 can take a minute."""
 ROLLOUTS = "rollout:10000"
 
@@ -22,29 +22,43 @@ def _train_for_grhino(trial: Trial) -> Result:
     return trial.train(*trial.budget())
 
 
-def _play(titles: dict[str, str], trial: Trial, run: Run) -> Result:
-    """Plays these opponents, and records the results under their titles."""
-    found = scoring.searched_matches(trial, run, trial.job.opponents or list(titles))
+def _play(opponents: list[str], trial: Trial, run: Run) -> Result:
+    return _titled(scoring.searched_matches(trial, run, trial.job.opponents or opponents))
+
+
+def _pgx_in_othello(trial: Trial) -> Result:
+    return _titled(peers.pgx_matches(trial, "othello", [*(trial.job.opponents or TITLES)]))
+
+
+def _titled(found: Result) -> Result:
+    """Records the results against an engine under its title, instead of its command."""
     for measure in ("points", "games"):
-        found[measure] = {titles.get(name, name): x for name, x in found[measure].items()}
+        found[measure] = {TITLES.get(name, name): x for name, x in found[measure].items()}
     return found
 
 
-def _task(env: str, score: Callable[[Trial, Run], Result], agent: Agent = "") -> Task:
+def _task(env: str, score: Callable[[Trial, Run], Result], **agents: Agent) -> Task:
     settings = f"{env} evaluation=none"
-    return Task(settings, score, {"muzero": agent}, minutes=16, episodes=100, seeds=(SEED,))
+    return Task(
+        settings, score, agents, minutes=16, episodes=100, seeds=(SEED,), default_agents=("muzero",)
+    )
 
 
 COMPUTE = {
     "ConnectFourCompute": _task(
-        "env=connect_four", papers.graded, partial(papers.train_for_grading, "")
+        "env=connect_four",
+        papers.graded,
+        muzero=partial(papers.train_for_grading, ""),
+        pgx=peers.pgx_graded,
     ),
     "OthelloCompute": _task(
         "env=open_spiel env.game=othello",
-        partial(_play, {GRHINO.opponent.format(x): f"GRhino {x}" for x in LEVELS}),
-        _train_for_grhino,
+        partial(_play, list(TITLES)),
+        muzero=_train_for_grhino,
+        pgx=_pgx_in_othello,
     ),
+    # Pgx has Hex only on 11x11 squares.
     "HexCompute": _task(
-        "env=open_spiel env.game='hex(board_size=7)'", partial(_play, {ROLLOUTS: ROLLOUTS})
+        "env=open_spiel env.game='hex(board_size=7)'", partial(_play, [ROLLOUTS]), muzero=""
     ),
 }

@@ -225,6 +225,7 @@ def test_compute_table_and_figure_order_the_budgets(tmp_path):
         "4min/OthelloCompute/muzero_5": {"points": {"GRhino 1": 0.5}},
         "4min/OthelloCompute/muzero_6": {"points": {"GRhino 1": 0.6}},
         "4min/ConnectFourCompute/muzero_5": {"points": {"alphabeta:4": 1.0}, "mistakes": 0.051},
+        "16min/ConnectFourCompute/pgx_5": {"mistakes": 0.062},
         "4min/HexCompute/muzero_5": {"points": {"rollout:10000": 0.7}},
         "30min/ConnectFourPapers/gumbel_muzero_5": {"points": {}, "mistakes": 0.13},
     }
@@ -234,11 +235,12 @@ def test_compute_table_and_figure_order_the_budgets(tmp_path):
     assert make_results("--page", page, "--figure", figure) == ""
 
     assert page.read_text().splitlines()[2:] == [
-        "| Game | Measure | 4 min | 16 min |",
-        "| --- | --- | --- | --- |",
-        "| Connect Four | Mistakes | 5.1 % |  |",
-        "| Othello | Points against GRhino 1 | 50 %; 60 % | 90 % |",
-        "| Othello | Points against GRhino 3 |  | 40 % |",
-        "| Hex 7x7 | Points against rollout:10000 | 70 % |  |",
+        "| Game | Measure | Trainer | 4 min | 16 min |",
+        "| --- | --- | --- | --- | --- |",
+        "| Connect Four | Mistakes | Default | 5.1 % |  |",
+        "| Connect Four | Mistakes | Pgx, tuned |  | 6.2 % |",
+        "| Othello | Points against GRhino 1 | Default | 50 %; 60 % | 90 % |",
+        "| Othello | Points against GRhino 3 | Default |  | 40 % |",
+        "| Hex 7x7 | Points against rollout:10000 | Default | 70 % |  |",
     ]
-    assert all(label in figure.read_text() for label in ("Gumbel MuZero", "GRhino 3"))
+    assert all(label in figure.read_text() for label in ("Gumbel MuZero", "Pgx", "GRhino 3"))
