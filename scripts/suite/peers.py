@@ -18,14 +18,15 @@ CHECKOUT_VARIABLE = "PGX_CHECKOUT"
 SETTINGS = {
     "num_channels": 32,
     "num_layers": 2,
-    "num_simulations": 8,
+    "num_simulations": 4,
     "selfplay_batch_size": 64,
-    "max_num_steps": 64,
     "training_batch_size": 128,
     "learning_rate": 0.003,
     "max_opening_moves": 16,
 }
 """Tuned for one core; see docs/results.md. `--set` overrides them."""
+MOVES_PER_ITERATION = {"connect_four": 64, "othello": 192}
+"""About three games, since the unfinished last one gives no value targets."""
 
 
 def example_script() -> Path:
@@ -70,8 +71,8 @@ def _train(trial: Trial, env_id: str) -> tuple["PgxAgent", Result]:
 
     use_one_core()
     overrides = dict(each.split("=", 1) for each in trial.job.overrides)
-    settings = SETTINGS | {"env_id": env_id, "seed": trial.seed} | overrides
-    agent = PgxAgent(script, settings, scoring.MATCH_SIMULATIONS)
+    own = {"env_id": env_id, "seed": trial.seed, "max_num_steps": MOVES_PER_ITERATION[env_id]}
+    agent = PgxAgent(script, SETTINGS | own | overrides, scoring.MATCH_SIMULATIONS)
     agent.compile()
     start = time.process_time()
 
