@@ -8,6 +8,7 @@ import importlib.util
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 from types import ModuleType, SimpleNamespace
@@ -43,9 +44,13 @@ def load_example(script: Path, settings: Mapping[str, Any]) -> Any:
     with (
         patch.object(sys, "argv", [str(script), *(f"{k}={v}" for k, v in settings.items())]),
         patch.object(sys, "path", [str(script.parent), *sys.path]),
-        patch.dict(sys.modules, wandb=ModuleType("wandb")),
         patch.object(pgx, "make_baseline_model", lambda _: None),
+        ExitStack() as stack,
     ):
+        # `patch.dict` would also remove every library that the example imports.
+        if "wandb" not in sys.modules:
+            sys.modules["wandb"] = ModuleType("wandb")
+            stack.callback(sys.modules.pop, "wandb")
         spec.loader.exec_module(example)
     return example
 

@@ -26,7 +26,8 @@ def curves(runs: list[Run], task: str, agent: str = "muzero") -> dict[str, Curve
     """Returns an agent's mistakes if it was graded, and otherwise its points by opponent."""
     found: dict[str, Curve] = {}
     for run in runs:
-        if (run["task"], run["agent"]) != (task, agent):
+        is_resumed = "to" in run["budget"]  # it would count as a second seed of its last budget
+        if is_resumed or (run["task"], run["agent"]) != (task, agent):
             continue
         minutes = float(run["budget"].removesuffix("min"))
         measures = {MISTAKES: run["mistakes"]} if "mistakes" in run else run["points"]

@@ -225,6 +225,7 @@ def test_compute_table_and_figure_order_the_budgets(tmp_path):
         "4min/OthelloCompute/muzero_5": {"points": {"GRhino 1": 0.5}},
         "4min/OthelloCompute/muzero_6": {"points": {"GRhino 1": 0.6}},
         "4min/ConnectFourCompute/muzero_5": {"points": {"alphabeta:4": 1.0}, "mistakes": 0.051},
+        "1to4min/ConnectFourCompute/muzero_5": {"points": {}, "mistakes": 0.07},
         "16min/ConnectFourCompute/pgx_5": {"mistakes": 0.062},
         "4min/HexCompute/muzero_5": {"points": {"rollout:10000": 0.7}},
         "30min/ConnectFourPapers/gumbel_muzero_5": {"points": {}, "mistakes": 0.13},

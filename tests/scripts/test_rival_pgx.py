@@ -8,6 +8,8 @@ from pathlib import Path
 import pyspiel
 import pytest
 
+pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")  # the example's own
+
 
 @pytest.fixture
 def peers(monkeypatch):
