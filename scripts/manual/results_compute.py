@@ -60,7 +60,7 @@ def draw(runs: list[Run], path: Path) -> None:
     from matplotlib import rc_context
     from matplotlib.figure import Figure
 
-    figure = Figure((9, 2.9), layout="constrained")
+    figure = Figure((9, 3.2), layout="constrained")
     for axes, task in zip(figure.subplots(1, len(COMPUTE)), COMPUTE, strict=True):
         shown = _agents_curves(runs, task)
         measure = shown[-1][0]
@@ -77,7 +77,8 @@ def draw(runs: list[Run], path: Path) -> None:
         axes.set_xticks(budgets, [f"{minutes:g}" for minutes in budgets])
         axes.minorticks_off()
         axes.grid(alpha=0.2)
-        axes.legend(fontsize="small")
+        if is_graded:  # this panel has every agent
+            figure.legend(loc="outside lower center", ncols=len(lines), frameon=False)
     with rc_context({"svg.fonttype": "none", "svg.hashsalt": "results"}):  # small and reproducible
         figure.savefig(path, metadata={"Date": None})
 
