@@ -1,4 +1,4 @@
-"""Pgx's example is given the positions of OpenSpiel's games, and random openings."""
+"""Pgx's example searches the positions of OpenSpiel's games."""
 
 import importlib
 import os
