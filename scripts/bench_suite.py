@@ -38,6 +38,8 @@ from suite.scoring import against_run
 from suite.task import Job, Result
 from suite.tasks import BASELINES, GROUPS, SINGLE_PLAYER, TASKS
 
+from muzero.config.store import CONFIG_FILE
+
 
 def _minutes(text: str) -> str:
     """Returns a budget such as `64` or `3to64` in its usual spelling."""
@@ -151,7 +153,8 @@ def _report_series(finished: dict[Job, Result], options: argparse.Namespace) -> 
     previous = {after: before for before, after in pairwise(budgets)}
     for job, found in finished.items():
         rival = job._replace(budget=previous.get(job.budget, ""))
-        if rival in finished and "points" in found and job.agent not in BASELINES:
+        is_trainer = (job.run_dir(options.to) / CONFIG_FILE).is_file()
+        if rival in finished and "points" in found and is_trainer:
             games = options.episodes or TASKS[job.task].episodes or 0
             result = against_run(job.run_dir(options.to), rival.run_dir(options.to), games)
             print(

@@ -58,7 +58,9 @@ def pgx_matches(trial: Trial, env_id: str, opponents: list[str]) -> Result:
     from muzero.envs.registry import make_game
     from muzero.evaluation.evaluator import make_opponent
 
-    game = make_game(trial.config().env)
+    # The job's overrides are Pgx's settings, which the trainer would reject.
+    plain = Trial(trial.job._replace(overrides=()), trial.task, trial.run_dir)
+    game = make_game(plain.config().env)
     rivals = {name: make_opponent(name, game) for name in opponents}
     agent, costs = _train(trial, env_id)
     played = {k: scoring.play_match(agent, x, game, trial.episodes) for k, x in rivals.items()}
