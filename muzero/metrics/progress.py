@@ -76,9 +76,9 @@ def rich_handler(level: int | str = 0) -> RichHandler:
 class Progress:
     """Displays a run's progress from named metrics, omitting any that are missing.
 
-    `total_steps` counts learner steps. `update` can be called at any rate: the live panel is
-    redrawn a few times per second, and plain mode prints at most one line every
-    `progress_interval_seconds`.
+    The run ends after `total_steps` learner steps, unless it has a `time_limit` in seconds.
+    `update` can be called at any rate: the live panel is redrawn a few times per second, and plain
+    mode prints at most one line every `progress_interval_seconds`.
     """
 
     def __init__(
@@ -88,6 +88,7 @@ class Progress:
         title: str,
         console: Console | None = None,
         clock: Callable[[], float] = time.monotonic,
+        time_limit: float | None = None,
     ):
         if config.progress not in MODES:
             raise ValueError(f"logger.progress={config.progress}: use {', '.join(MODES)}")
@@ -102,10 +103,9 @@ class Progress:
         self._interval = (
             1 / _FRAMES_PER_SECOND if self.mode == "live" else config.progress_interval_seconds
         )
-        self.total_steps = total_steps
-        """Learner steps of the whole run; an estimate if the run has a time limit."""
+        self._total_steps, self._time_limit = total_steps, time_limit
         self.seconds_left: float | None = None
-        """The rest of the run's time limit, if it has one."""
+        """The rest of the run's time limit; None without one, or while it is unknown."""
         self._title = title
         self._clock = clock
         self._values: Values = {}
@@ -195,28 +195,33 @@ class Progress:
         table.add_column()
         for name, text in _sections(self._values):
             table.add_row(name, Text(text))
-        step = min(self._step or 0, self.total_steps)
         bar = Table.grid(expand=True)  # a bare ProgressBar does not end its line
-        bar.add_row(ProgressBar(total=max(1, self.total_steps), completed=step, width=None))
+        bar.add_row(ProgressBar(total=1.0, completed=min(self._fraction, 1.0), width=None))
         content = Group(Text(self._steps_text()), bar, table)
         return Panel(content, title=Text(self._title), title_align="left", border_style="dim")
 
+    @property
+    def _fraction(self) -> float:
+        if self._time_limit:
+            return 0.0 if self.seconds_left is None else 1.0 - self.seconds_left / self._time_limit
+        return (self._step or 0) / self._total_steps if self._total_steps else 1.0
+
     def _steps_text(self) -> str:
         step = self._step or 0
-        share = step / self.total_steps if self.total_steps else 1.0
-        text = f"step {step:,.0f}/{self.total_steps:,} ({share:.0%})"
+        total = "" if self._time_limit else f"/{self._total_steps:,}"
+        text = f"step {step:,.0f}{total} ({self._fraction:.0%})"
         seconds = self._remaining_seconds(step)
         return text if seconds is None else f"{text}, {timedelta(seconds=round(seconds))} left"
 
     def _remaining_seconds(self, step: float) -> float | None:
         """Extrapolates from this process's mean speed, including evaluations and checkpoints."""
-        if self.seconds_left is not None or self._began is None:
+        if self._time_limit or self._began is None:
             return self.seconds_left
         began_at, first_step = self._began
         elapsed = self._clock() - began_at
         if step <= first_step or elapsed <= 0:
             return None
-        return max(0.0, (self.total_steps - step) * elapsed / (step - first_step))
+        return max(0.0, (self._total_steps - step) * elapsed / (step - first_step))
 
 
 def _sections(values: Values) -> list[tuple[str, str]]:

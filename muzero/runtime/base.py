@@ -106,7 +106,7 @@ class Runtime(ABC):
         self.checkpoints.on_written = self._callbacks.checkpoint
         config = self.config
         progress = Progress(
-            config.logger, total_steps=config.learner.num_steps, title=str(self.run_dir)
+            config.logger, config.learner.num_steps, str(self.run_dir), time_limit=self._time_limit
         )
         with self, progress, GracefulStop(progress.message) as stop:
             self._progress = progress
@@ -156,9 +156,26 @@ class Runtime(ABC):
     def _is_stage_over(self) -> bool:
         if self.stage_end == math.inf or not self._is_learning:
             return False
-        seconds = 60.0 * (training_minutes(self.config) or 0.0) - (self._seconds_left or 0.0)
-        done = work_done(self.config, seconds, self.learner_step, self.totals.env_steps)
+        done = work_done(self.config, self._seconds_used, self.learner_step, self.totals.env_steps)
         return done >= self.stage_end
+
+    @property
+    def _time_limit(self) -> float | None:
+        """The seconds that the run may train for."""
+        minutes = training_minutes(self.config)
+        return None if minutes is None else 60.0 * minutes
+
+    @property
+    def _seconds_used(self) -> float:
+        """Of the time limit. It is 0 without one, and until a fleet's learner has reported."""
+        limit, left = self._time_limit, self._seconds_left
+        return 0.0 if limit is None or left is None else limit - left
+
+    def _budget_used(self, step: int) -> float:
+        """Returns the fraction of the time limit that has passed, or else that of the steps."""
+        if limit := self._time_limit:
+            return self._seconds_used / limit
+        return step / max(self.config.learner.num_steps, 1)
 
     def _rescue(self) -> None:
         """Saves the run after an error. Further errors are logged, so that they do not hide it."""
@@ -307,13 +324,13 @@ class Runtime(ABC):
             self.metrics,
             self._log,
             evaluation,
+            self._budget_used,
         )
 
     def _show(self, row: Row, *, force: bool) -> None:
         """Passes the latest log record to the callbacks and the live display."""
         self._callbacks.log(row)
         if self._progress is not None:
-            self._progress.total_steps = self.last_step
             self._progress.update(row, force=force)
 
     def _log(self, text: str, level: int = logging.INFO) -> None:

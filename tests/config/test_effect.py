@@ -153,6 +153,7 @@ def test_ray_runtime_ignores_max_share_and_weights_interval() -> None:
             ["learner.num_steps=10000", "no match is ever played"],
         ),
         ({"gatekeeping": {"interval": 10_000}}, {}, []),
+        ({"gatekeeping": {"interval": 20_000}, "runtime": {"minutes": 600.0}}, {}, []),
         ({"targets": {"td_steps": 1_000}}, {"num_players": 2}, ["segment_length=200", "1005"]),
         ({"targets": {"td_steps": 1_000}}, {"num_players": 2, "max_episode_steps": 42}, []),
         ({"learner": {"turn_loss_weight": 0.5}}, {"turn_order": "alternating"}, ["no turn head"]),

@@ -39,11 +39,12 @@ ROW = {
 }
 
 
-def make(mode="auto", terminal=False, total_steps=10_000, interval=5.0, width=100):
+def make(mode="auto", terminal=False, total_steps=10_000, interval=5.0, width=100, **more):
     console = Console(file=io.StringIO(), force_terminal=terminal, width=width, height=40)
     clock = Clock()
     config = LoggerConfig(progress=mode, progress_interval_seconds=interval)
-    return Progress(config, total_steps, "tictactoe [cpu]", console, clock), console.file, clock
+    shown = Progress(config, total_steps, "tictactoe [cpu]", console, clock, **more)
+    return shown, console.file, clock
 
 
 def plain(text: str) -> str:
@@ -103,12 +104,20 @@ def test_progress_is_shown_between_distant_records():
 
 
 def test_time_limit_is_shown_before_the_first_step():
-    shown, output, clock = make()
+    shown, output, clock = make(time_limit=3_600.0)
     with shown:
         shown.seconds_left = 3_590.0
         clock.now += 10.0
         shown.tick(0, 100)
-    assert "0:59:50 left" in output.getvalue()
+    assert "step 0 (0%), 0:59:50 left" in output.getvalue()
+
+
+def test_timed_run_shows_the_fraction_of_its_time():
+    shown, output, _ = make(total_steps=5_000, time_limit=3_600.0)
+    with shown:
+        shown.seconds_left = 2_700.0
+        shown.update({"learner_step": 20_000})
+    assert output.getvalue().splitlines()[1] == "step 20,000 (25%), 0:45:00 left"
 
 
 def test_forced_and_final_updates_print_no_duplicates():

@@ -189,5 +189,5 @@ def test_no_progress_is_reported_unless_the_sum_is_constant(own, error, warns):
         {"opponent": name, "mean_return": mean} | common
         for name, mean in (("self", own), ("random_only", 1.0))
     ]
-    warning = ProgressCheck(builder_of(quirk("Game"))).warning(10_000, reports)
+    warning = ProgressCheck(builder_of(quirk("Game"))).warning(10_000, reports, 1.0)
     assert ("no better than random" in (warning or "")) == warns

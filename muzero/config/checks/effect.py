@@ -232,7 +232,7 @@ def _likely_mistakes(
             "evaluation.opponents is empty, so this two-player game is not evaluated; try "
             "evaluation=board"
         )
-    if config.gatekeeping.interval > config.learner.num_steps:
+    if config.runtime.minutes is None and config.gatekeeping.interval > config.learner.num_steps:
         yield (
             f"gatekeeping.interval={config.gatekeeping.interval} is above "
             f"learner.num_steps={config.learner.num_steps}: no match is ever played, and self-play "

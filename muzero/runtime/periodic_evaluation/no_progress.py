@@ -18,8 +18,8 @@ from muzero.evaluation.episodes import evaluate_episodes
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import limited_env
 
-START_DIVISOR = 3
-"""Warnings start after 1 / `START_DIVISOR` of the run."""
+START_FRACTION = 1 / 3
+"""Warnings start after this fraction of the run's budget."""
 MIN_STEPS = 500
 """No warning is given before this learner step."""
 SAME_SCORE = 0.01
@@ -43,13 +43,15 @@ class ProgressCheck:
         self._best: tuple[float, int] | None = None
         """The score and step of the best evaluation in which no episode was truncated."""
 
-    def warning(self, step: int, reports: Sequence[Mapping[str, Any]]) -> str | None:
+    def warning(
+        self, step: int, reports: Sequence[Mapping[str, Any]], budget_used: float
+    ) -> str | None:
         """Returns a warning if the reports of a learner step are no better than random play."""
         for report in reports:
             if "episodes" in report and report.get("truncated") == 0:
                 result = report["mean"], step
                 self._best = max(self._best or result, result)
-        if step < max(MIN_STEPS, self._builder.config.learner.num_steps / START_DIVISOR):
+        if step < MIN_STEPS or budget_used < START_FRACTION:
             return None
         if scores := read_reports("like_random", reports):
             return f"learner step {step} {scores}: {_ADVICE}"

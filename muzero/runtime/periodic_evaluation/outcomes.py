@@ -60,6 +60,7 @@ class Evaluations:
     Args:
         log: Logs a message to the user at the given log level.
         evaluation: The evaluation runner; None if evaluation is off.
+        budget_used: Returns the fraction of the run that is over at a learner step.
     """
 
     def __init__(
@@ -70,10 +71,11 @@ class Evaluations:
         metrics: MetricsLogger,
         log: Callable[[str, int], None],
         evaluation: Evaluation | None,
+        budget_used: Callable[[int], float],
     ) -> None:
         self._config, self._run_dir, self._log = config, run_dir, log
         self._checkpoints, self._metrics = checkpoints, metrics
-        self._evaluation = evaluation
+        self._evaluation, self._budget_used = evaluation, budget_used
         self._rated = RatedWeights()
         self._pending: dict[int, Arrays] = {}
         self.newest_step = -1
@@ -106,6 +108,7 @@ class Evaluations:
         self._log(f"evaluating learner step {step}", logging.INFO)
         folder = self._run_dir / "evaluation" / f"step_{step:08d}"
         task = Task(step, weights, folder, self._metrics.shows_images, self.revision)
+        task = task._replace(budget_used=self._budget_used(step))
         if self._config.elo:
             task = task._replace(opponents=self._rated.opponents)
             self._pending = {each: self._pending[each] for each in self.due} | {step: weights}

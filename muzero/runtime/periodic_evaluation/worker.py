@@ -75,6 +75,8 @@ class Task(NamedTuple):
     """Set if the run has withdrawn a guess or switched its dynamics since it started."""
     opponents: Sequence[Rated] = ()
     """With `evaluation.elo`: the earlier weights to play."""
+    budget_used: float = 0.0
+    """The fraction of the run's time or steps that the weights have had."""
 
     @property
     def progress_file(self) -> Path | None:
@@ -123,7 +125,7 @@ class EvaluationWorker:
         rating = None
         if self._builder.config.evaluation.elo:
             rating = rate(self._builder, self._judge, Candidate(task.step, weights), task.opponents)
-        warning = self._progress.warning(task.step, reports)
+        warning = self._progress.warning(task.step, reports, task.budget_used)
         dynamics = self._builder.config.search.dynamics
         return Evaluated(reports, picture, warning, warnings, rating, dynamics)
 

@@ -257,7 +257,7 @@ def _schedule(config: Config, summary: Summary, given: Collection[str]) -> dict[
             num_steps = chosen["learner.num_steps"] = max(num_steps, config.learner.warmup_steps)
         if "evaluation.interval" not in given:
             chosen["evaluation.interval"] = math.ceil(num_steps / NUM_EVALUATIONS)
-    if data.pretrain_steps >= config.learner.num_steps:
+    if config.runtime.minutes is None and data.pretrain_steps >= config.learner.num_steps:
         logger.warning(
             "data.pretrain_steps=%d takes all of learner.num_steps=%d, so self-play never starts",
             data.pretrain_steps,

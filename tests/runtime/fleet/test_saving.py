@@ -115,6 +115,7 @@ def make_saver(
             metrics or Metrics(),
             lambda text, *_: log(text),
             by_actor,
+            lambda _: 0.0,
         ),
         state=dict,
         own_parts=dict,
@@ -147,7 +148,8 @@ def test_evaluator_plots_only_with_tensorboard(tmp_path, is_on):
         saver = make_saver(tmp_path, actors, checkpoints, metrics)
         save(saver, actors, 40, evaluates=True)
         ((task,),) = evaluator.handle.evaluate.calls
-        assert task == (40, WEIGHTS, tmp_path / "evaluation" / "step_00000040", is_on, None, ())
+        folder = tmp_path / "evaluation" / "step_00000040"
+        assert task == (40, WEIGHTS, folder, is_on, None, (), 0.0)
         actors.answer(Evaluated([REPORT], IMAGE if is_on else None))
         saver.poll()
     assert saver.evaluations.newest_step == 40

@@ -127,6 +127,7 @@ def begin_one(tmp_path, checkpoints: CheckpointManager) -> tuple[Evaluations, li
         SimpleNamespace(shows_images=False),
         lambda text, _: logged.append(text),
         LateEvaluation(None),
+        lambda _: 0.0,
     )
     found.begin(10, {})
     checkpoints.save(10, {"state": {}}, background=True)
