@@ -161,8 +161,8 @@ class LearnerConfig:
     """
     bfloat16: bool | None = False
     """Run the networks in bfloat16; softmax, losses and weights stay in float32. null enables it
-    where it is faster (residual networks on CPUs with AVX512_BF16, Ampere or newer GPUs). Counts,
-    tables and boards with numbers always use float32.
+    where it is faster (Ampere or newer GPUs, and residual networks on AMD CPUs with AVX512_BF16 or
+    Intel CPUs with AMX). Counts, tables and boards with numbers always use float32.
     """
     backend: str = one_of("auto", "strict", "torch", default="auto")
     """`auto` uses fused forward and backward kernels on a CPU, if they reproduce the modules.

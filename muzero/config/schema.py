@@ -147,7 +147,7 @@ class SearchConfig:
     """
     bfloat16: bool | None = False
     """Use bfloat16 matrix multiplications in the search. null enables them where they are faster
-    (CPUs with AVX512_BF16, Ampere or newer GPUs). scripts/check_bfloat16.py measures the error.
+    (AMD CPUs with AVX512_BF16, Ampere or newer GPUs). scripts/check_bfloat16.py measures the error.
     Counts, tables and boards with numbers always use float32.
     """
     backend: str = one_of("auto", "strict", "torch", default="auto")

@@ -120,12 +120,28 @@ def test_step_matches_the_bfloat16_rounding_reference(
     np.testing.assert_allclose(output.prior_logits, expected.policy_logits, atol=0.02, rtol=0.02)
 
 
-@pytest.mark.parametrize(("has_unit", "unit"), [(True, "avx512_bf16"), (False, None)])
-def test_bfloat16_is_chosen_from_cpu_features(monkeypatch, has_unit, unit):
+@pytest.mark.parametrize(
+    ("features", "searches", "learns"),
+    [
+        pytest.param("sse4a avx512_bf16", True, True, id="Zen 4"),
+        pytest.param("sse4a", False, False, id="Zen 3"),
+        pytest.param("avx512_bf16", False, False, id="Xeon without AMX"),
+        pytest.param("avx512_bf16 amx_bf16", False, True, id="Xeon with AMX"),
+        pytest.param("neon", False, False, id="Arm"),
+    ],
+)
+def test_bfloat16_is_chosen_only_on_cpus_where_it_is_faster(
+    monkeypatch, features, searches, learns
+):
     cpu = torch.device("cpu")
+    has_unit = "avx512_bf16" in features
     monkeypatch.setattr(precision, "has_avx512_bf16", lambda: has_unit)
-    assert bfloat16_unit() == unit
-    assert choose_bfloat16(None, cpu) == (unit is not None)
+    monkeypatch.setattr(
+        torch.cpu, "get_capabilities", lambda: dict.fromkeys(features.split(), True)
+    )
+    assert bfloat16_unit() == ("avx512_bf16" if has_unit else None)
+    assert choose_bfloat16(None, cpu) == searches
+    assert choose_bfloat16(None, cpu, learns=True) == learns
     assert choose_bfloat16(True, cpu) and not choose_bfloat16(False, cpu)
 
 

@@ -149,7 +149,7 @@ class Builder:
         if bfloat16 is None:
             # On the CPU, MLPs use a fused backward pass that is faster in float32.
             pays = self.device.type != "cpu" or self.config.network.kind == "resnet"
-            bfloat16 = pays and choose_bfloat16(None, self.device)
+            bfloat16 = pays and choose_bfloat16(None, self.device, learns=True)
         replay, importance = self.config.replay, None
         if replay.prioritized and replay.final_importance_exponent is not None:
             start, final = replay.importance_exponent, replay.final_importance_exponent
