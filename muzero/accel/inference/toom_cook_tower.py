@@ -24,7 +24,7 @@ from muzero.accel.training.board_kernels import (
 from muzero.accel.training.convolution import MAX_SIDE, MIN_SIDE, bases_for
 from muzero.accel.training.fusing import as_rows, empty
 from muzero.accel.training.kernels import Array
-from muzero.accel.training.vectors import PANEL
+from muzero.accel.training.vectors import LANES, PANEL
 from muzero.layouts.board.network import Tower
 from muzero.network.squares import to_squares
 
@@ -54,7 +54,7 @@ class ToomCookTower:
         num_planes, height, width = tower.towers.spec.observation_shape
         channels = tower.towers.num_channels
         self._shape = height, width, channels
-        self._missing_planes = max(PANEL - num_planes, 0)
+        self._missing_planes = max(LANES - num_planes, 0)
         self._bases = bases_for(height, width)
         self._room = room_for(height, width, max(channels, num_planes))
         self._branch = empty(GROUP, *self._shape)
@@ -89,7 +89,7 @@ class ToomCookTower:
         return outputs
 
     def _padded(self, x: Tensor) -> Tensor:
-        """Adds zeros along axis 1, because a transform needs at least `PANEL` channels."""
+        """Adds zeros along axis 1, because a transform needs at least `LANES` channels."""
         return F.pad(x, (0, 0, 0, 0, 0, self._missing_planes)) if self._missing_planes else x
 
 

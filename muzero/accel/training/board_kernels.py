@@ -4,7 +4,7 @@ Boards are processed in groups small enough that their transformed values stay i
 Writing those values to main memory would cancel the saving. All arrays are contiguous float32.
 
 Shapes: `n` boards, `H, W` board size, `P, Q` evaluation points per axis, `C` input channels and `D`
-output channels (both at least `PANEL`).
+output channels (both at least `LANES`).
 """
 
 from typing import NamedTuple
@@ -154,7 +154,7 @@ def kernel_gradient(
 ) -> None:
     """Compute the kernel gradient of `convolve_boards` from `x` and the output gradient `to_y`.
 
-    `D` must be a multiple of `PANEL`.
+    `D` must be a multiple of `LANES`.
     """
     before, after = x.shape[3], to_y.shape[3]
     for first in range(0, len(x), GROUP):

@@ -80,11 +80,11 @@ class FusedConvolution(torch.autograd.Function):
         _, num_channels, height, width = x.shape
         to_x = empty_channels_last(*x.shape)
         to_y = _boards(gradient)
-        whole_panels = padded(torch.from_numpy(to_y), PANEL).numpy()
-        to_kernel = empty_channels_last(num_channels, whole_panels.shape[3], 3, 3)
+        whole_vectors = padded(torch.from_numpy(to_y)).numpy()
+        to_kernel = empty_channels_last(num_channels, whole_vectors.shape[3], 3, 3)
         bases = bases_for(height, width)
         room = room_for(height, width, max(to_kernel.shape))
-        kernel_gradient(bases, _boards(x), _boards(to_kernel), whole_panels, room)
+        kernel_gradient(bases, _boards(x), _boards(to_kernel), whole_vectors, room)
         convolve_boards(bases[::-1], to_y, _boards(weight), _boards(to_x), room)
         return to_x, to_kernel.transpose(0, 1)[: len(weight)]
 

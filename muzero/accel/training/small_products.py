@@ -49,18 +49,22 @@ def multiply(
 
     Args:
         shape: Rows of `a`, rows of `b` and columns of `b`. The column count must be at least
-            `PANEL`, and a multiple of it if `adds`.
+            `LANES`, and a multiple of it if `adds`.
         a: Address, row stride and column stride, in bytes.
         b: Address and row stride.
         out: Address and row stride.
     """
     num_rows, depth, width = shape
-    for column in range(0, width, PANEL):
-        # The last panel overlaps the previous one instead of reading past the end.
-        first = 4 * min(column, width - PANEL)
+    column = 0
+    while column < width:
+        # The rest after the whole panels takes single vectors. The last one overlaps the previous
+        # one instead of reading past the end.
+        is_narrow = width - column < PANEL
+        first = 4 * min(column, width - LANES)
+        column += LANES if is_narrow else PANEL
         for row in range(0, num_rows, MAX_TILE_ROWS):
             _tile(
-                (min(MAX_TILE_ROWS, num_rows - row), depth),
+                (min(MAX_TILE_ROWS, num_rows - row), depth, int(is_narrow)),
                 (a[0] + row * a[1], a[1], a[2]),
                 (b[0] + first, b[1]),
                 (out[0] + row * out[1] + first, out[1]),
@@ -70,20 +74,28 @@ def multiply(
 
 @intrinsic
 def _tile(typing: Any, shape: Any, a: Any, b: Any, out: Any, adds: Any) -> Any:
-    """Multiply one panel with as many rows as have their accumulators in registers."""
+    """Multiply one panel with as many rows as have their accumulators in registers.
+
+    `shape` is the rows, the depth, and 1 for a panel of a single vector.
+    """
     pair, triple = (types.UniTuple(types.int64, count) for count in (2, 3))
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
         *tuples, adds = arguments
-        (num_rows, depth), *matrices = (cgutils.unpack_tuple(builder, each) for each in tuples)
-        for rows in cases(builder, num_rows, MAX_TILE_ROWS):
-            _emit_tile(builder, rows, depth, matrices, adds)
+        shape, *matrices = (cgutils.unpack_tuple(builder, each) for each in tuples)
+        num_rows, depth, is_narrow = shape
+        chosen = builder.add(num_rows, builder.mul(is_narrow, number(MAX_TILE_ROWS)))
+        sizes = [(r, v) for v in (PANEL_VECTORS, 1) for r in range(1, MAX_TILE_ROWS + 1)]
+        for case in cases(builder, chosen, len(sizes)):
+            _emit_tile(builder, *sizes[case - 1], depth, matrices, adds)
         return context.get_dummy_value()
 
-    return types.void(pair, triple, pair, pair, types.boolean), generate
+    return types.void(triple, triple, pair, pair, types.boolean), generate
 
 
-def _emit_tile(builder: Any, rows: int, depth: Value, matrices: list[Value], adds: Value) -> None:
+def _emit_tile(
+    builder: Any, rows: int, vectors: int, depth: Value, matrices: list[Value], adds: Value
+) -> None:
     (a, a_row, a_column), b, out = matrices
     vector, name = ir.VectorType(FLOAT, LANES), f"llvm.fmuladd.v{LANES}f32"
 
@@ -91,7 +103,7 @@ def _emit_tile(builder: Any, rows: int, depth: Value, matrices: list[Value], add
         return builder.add(address, builder.mul(index, step))
 
     def panel(address: Value) -> list[Value]:
-        return [builder.add(address, number(4 * LANES * v)) for v in range(PANEL_VECTORS)]
+        return [builder.add(address, number(4 * LANES * v)) for v in range(vectors)]
 
     def add_term(k: Value, sums: list[Value]) -> list[Value]:
         columns = [load(builder, address, vector) for address in panel(at(k, *b))]
@@ -102,7 +114,7 @@ def _emit_tile(builder: Any, rows: int, depth: Value, matrices: list[Value], add
             after += [call(builder, name, vector, factors, x, next(before)) for x in columns]
         return after
 
-    sums = loop(builder, depth, [splat(vector, 0.0)] * (rows * PANEL_VECTORS), add_term)
+    sums = loop(builder, depth, [splat(vector, 0.0)] * (rows * vectors), add_term)
     places = [address for row in range(rows) for address in panel(at(number(row), *out))]
     with builder.if_else(adds) as (then, otherwise):
         with then:
