@@ -4,8 +4,10 @@ from dataclasses import replace
 
 import pytest
 
+from muzero.config.checks.single import value_of
 from muzero.config.growth import GrowthConfig
 from muzero.config.schema import Config
+from muzero.config.store import load_config, save_config
 from muzero.envs.registry import make_spec
 from muzero.runtime import stages
 from muzero.train.resolve.command import with_values
@@ -86,6 +88,18 @@ def test_a_short_run_joins_the_course_of_a_long_one():
     short, long = (resolved(OTHELLO, f"{ONE_CORE} runtime.minutes={x}") for x in (1, 256))
     _, _, *resumed = course(with_values(short, {"runtime.minutes": 256.0}))
     assert resumed == course(long)
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(("first", "second"), [("local", "ray"), ("ray", "local")])
+def test_a_short_run_grows_in_another_runtime(first, second, tmp_path):
+    short = resolved(OTHELLO, f"{ONE_CORE} runtime={first} runtime.minutes=1")
+    save_config(short, tmp_path)
+    resumed = load_config(tmp_path, [f"runtime={second}", "runtime.minutes=256"])
+    ahead = course(resumed)
+    assert [sizes(each)[:2] for each in ahead[-3:]] == [(32, 4), (40, 5), (48, 6)]
+    deadlines = [value_of(each, "runtime.deadline_seconds") for each in ahead[-3:]]
+    assert deadlines == ([120.0, 600.0, 600.0] if second == "ray" else [None] * 3)
 
 
 @pytest.mark.medium

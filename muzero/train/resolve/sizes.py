@@ -8,7 +8,7 @@ batches of thousands after 5,000 (Pgx). `runtime/stages.py` says when each stage
 
 from typing import Any, NamedTuple
 
-from muzero.config.checks.single import value_of
+from muzero.config.checks.single import default_of, value_of
 from muzero.config.schema import Config
 from muzero.runtime.hardware import Power, hardware_of, searching_gpus
 from muzero.runtime.stages import BASE_STAGE, free_settings
@@ -75,12 +75,14 @@ def stage_settings(config: Config, stage: int, games: Games) -> Settings:
     An early stage gets those of the base stage.
     """
     free = free_settings(config)
-    # A resume may have changed the kind of runtime.
-    base = {
-        name: value
-        for name, value in config.growth.base.items()
-        if name in free and (config.runtime.kind == "ray" or name not in SLOW_MOVES)
-    }
+    base = {name: value for name, value in config.growth.base.items() if name in free}
+    # Only a fleet has these, and a resume may have changed the kind of runtime.
+    for name in base.keys() & SLOW_MOVES:
+        if config.runtime.kind != "ray":
+            del base[name]
+        elif base[name] is None:
+            base[name] = default_of(config, name)
+
     count = max(stage - BASE_STAGE, 0)
     settings = base | _search(config, base, stage, games)
     if count > 0:
