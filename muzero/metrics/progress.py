@@ -208,6 +208,8 @@ class Progress:
 
     def _steps_text(self) -> str:
         step = self._step or 0
+        if self._time_limit and self.seconds_left is None:
+            return f"step {step:,.0f}"
         total = "" if self._time_limit else f"/{self._total_steps:,}"
         text = f"step {step:,.0f}{total} ({self._fraction:.0%})"
         seconds = self._remaining_seconds(step)

@@ -115,9 +115,10 @@ def test_time_limit_is_shown_before_the_first_step():
 def test_timed_run_shows_the_fraction_of_its_time():
     shown, output, _ = make(total_steps=5_000, time_limit=3_600.0)
     with shown:
+        shown.update({"learner_step": 19_000})  # a resumed fleet does not know its time yet
         shown.seconds_left = 2_700.0
         shown.update({"learner_step": 20_000})
-    assert output.getvalue().splitlines()[1] == "step 20,000 (25%), 0:45:00 left"
+    assert output.getvalue().splitlines()[1:] == ["step 19,000", "step 20,000 (25%), 0:45:00 left"]
 
 
 def test_forced_and_final_updates_print_no_duplicates():
