@@ -16,6 +16,7 @@ from muzero.replay.limiter import RateLimiter, smallest_error_buffer
 
 # Fraction of the buffer's capacity. More would replace the training data in large bursts.
 _SHARE_IN_FLIGHT = 0.05
+_MAX_BURST = 0.5  # fraction of the capacity by which a burst may put self-play ahead
 _UNLIMITED = 1 << 60  # of positions
 
 
@@ -25,6 +26,10 @@ class FleetLimiter(RateLimiter):
     It cannot deadlock. A reservation counts as inserted, but every lease ends and returns what it
     did not use. Without reservations it behaves like `RateLimiter`, with a band wide enough for the
     longest lease.
+
+    Games of similar length end together, so their positions arrive in bursts that exceed the band.
+    Self-play would then wait while the learner uses them, and the learner until the next games end.
+    A burst therefore counts against self-play only as fast as further moves are played.
 
     Args:
         capacity: Capacity of the replay buffer, which bounds the length of leases.
@@ -61,6 +66,7 @@ class FleetLimiter(RateLimiter):
         self._batch_size, self._num_games = batch_size, num_games
         self._capacity, self._num_batches = capacity, num_batches
         self._own_width = error_buffer is None
+        self._burst = self._max_burst = 0
         self.reserved = 0
         """Positions reserved by leases in progress."""
         self.held: int | None = None
@@ -100,9 +106,12 @@ class FleetLimiter(RateLimiter):
         """Adapts the lease length and the band to a new number of concurrent leases.
 
         Args:
-            max_in_flight: An additional limit on the positions of all leases together.
+            max_in_flight: An additional limit on the positions of all leases together. Bursts then
+                count in full, so that self-play keeps to it.
         """
         in_flight = int(self._capacity * _SHARE_IN_FLIGHT)
+        may_burst = self._own_width and max_in_flight is None
+        self._max_burst = int(self._capacity * _MAX_BURST) if may_burst else 0
         if max_in_flight is not None:
             in_flight = min(in_flight, max_in_flight)
         share = in_flight // max(1, num_leases)
@@ -129,7 +138,7 @@ class FleetLimiter(RateLimiter):
             raise ValueError(
                 f"a lease of {count} positions; the limiter's band allows {self.longest_lease}"
             )
-        fits = self.can_insert(self.reserved + count)
+        fits = self.can_insert(self.reserved + count - self._burst)
         # A buffer that lost or retired its positions must refill, however far ahead self-play is.
         refills = self.held is not None and self.held + self.reserved < self.min_size
         if not (fits or refills):
@@ -143,6 +152,10 @@ class FleetLimiter(RateLimiter):
         self.record_insert(inserted)
         if self.held is not None:  # otherwise refilling would continue until the next count
             self.held += inserted
+
+    def note_burst(self, played: int, inserted: int) -> None:
+        """Records the moves of a lease, and the positions of the segments that it completed."""
+        self._burst = min(max(self._burst + inserted - played, 0), self._max_burst)
 
     def record_sample(self, count: int) -> None:
         """Records `count` sampled positions."""

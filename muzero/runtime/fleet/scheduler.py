@@ -194,6 +194,7 @@ class Scheduler:
         if lease.kind == SELFPLAY or not self._is_throttled:
             self._seconds[lease.kind] += report.seconds
         self.limiter.settle(lease.reserved, report.inserted)
+        self.limiter.note_burst(report.totals.env_steps, report.inserted)
         index, account = lease.shard.index, self.account
         self.confirmed[index] = self.confirmed.get(index, 0) + report.inserted
         account.inserted += report.inserted

@@ -313,3 +313,39 @@ def test_step_budget_ends_selfplay_and_learning_continues() -> None:
     resumed = Scheduler(config, limiter(min_size=8), lease_seconds=0.5, reanalyzes=True)
     resumed.restore(scheduler.state())
     assert resumed.limiter.ended
+
+
+def play_in_waves(scheduler: Scheduler, length: int, ticks: int) -> tuple[int, int]:
+    """Returns the moves and samples of two sides of equal speed, if all games end together."""
+    limit, moves = scheduler.limiter, 0
+    for _ in range(ticks):
+        if (lease := next_lease(scheduler)) is not None:
+            moves += lease.reserved
+            has_ended = moves % (length * GAMES) == 0
+            finish(scheduler, lease, seconds=0.5, inserted=length * GAMES * has_ended)
+        limit.record_sample(min(GAMES, limit.allowance - limit.samples))
+    return moves, limit.samples
+
+
+def test_games_that_end_together_leave_neither_side_waiting() -> None:
+    scheduler = make(reanalyzes=False, min_size=8, capacity=1000)
+    assert scheduler.limiter.error_buffer < 100 * GAMES / 2
+    moves, samples = play_in_waves(scheduler, length=100, ticks=5000)
+    assert moves == 5000 * GAMES
+    assert samples >= (5000 - 100) * GAMES  # nothing can be sampled before the first games end
+
+
+def test_bursts_do_not_let_selfplay_outrun_a_stalled_learner() -> None:
+    scheduler = make(reanalyzes=False, min_size=8, capacity=1000)
+    limit = scheduler.limiter
+    for _ in range(100):
+        if (lease := next_lease(scheduler)) is not None:
+            finish(scheduler, lease, inserted=100)
+    assert next_lease(scheduler) is None
+    assert limit.error <= limit.error_buffer + 1000 / 2 + 100
+
+
+def test_explicit_band_holds_against_bursts() -> None:
+    scheduler = make(reanalyzes=False, min_size=8, capacity=1000, error_buffer=50.0)
+    finish(scheduler, next_lease(scheduler), inserted=400)
+    assert next_lease(scheduler) is None
