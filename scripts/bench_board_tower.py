@@ -48,7 +48,8 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=12)
     arguments = parser.parse_args()
     configure_torch(1)
-    config = resolved(*arguments.settings, *SHORT_SEGMENTS)
+    # In bfloat16, both would use the direct convolution.
+    config = resolved(*arguments.settings, *SHORT_SEGMENTS, "search.bfloat16=false")
     with patch("muzero.inference.board_evaluator.suits_transform", return_value=False):
         print(f"direct: {1e3 * seconds_per_move(config, arguments.rounds):.2f} ms per move")
     print(f"Toom-Cook: {1e3 * seconds_per_move(config, arguments.rounds):.2f} ms per move")

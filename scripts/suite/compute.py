@@ -13,7 +13,7 @@ SEED = 5
 """It has chosen no setting."""
 GRHINO = ENGINES["othello"]
 TITLES = {GRHINO.opponent.format(level): f"GRhino {level}" for level in (1, 3)}
-"""A game against level 5 can take a minute."""
+"""A game against level 5 can take minutes."""
 ROLLOUTS = "rollout:10000"
 
 
