@@ -107,8 +107,10 @@ class Evaluations:
             return
         self._log(f"evaluating learner step {step}", logging.INFO)
         folder = self._run_dir / "evaluation" / f"step_{step:08d}"
-        task = Task(step, weights, folder, self._metrics.shows_images, self.revision)
-        task = task._replace(budget_used=self._budget_used(step))
+        draws = self._metrics.shows_images
+        task = Task(
+            step, weights, folder, draws, self.revision, budget_used=self._budget_used(step)
+        )
         if self._config.elo:
             task = task._replace(opponents=self._rated.opponents)
             self._pending = {each: self._pending[each] for each in self.due} | {step: weights}
