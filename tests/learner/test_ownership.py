@@ -14,6 +14,7 @@ from muzero.envs.open_spiel.games.ownership import final_ownership
 from muzero.learner.inputs import to_inputs
 from muzero.learner.losses.ownership import ownership_targets
 from muzero.runtime.assembly.components import Builder
+from muzero.runtime.players import agent_checkpoint
 from tests.config.messages import problems
 from tests.train.test_boards import builder as derived
 from tests.train.test_long_games import SHORT
@@ -38,6 +39,19 @@ def played(*settings, num_moves):
 
 def inputs_of(batch):
     return to_inputs(batch, None, torch.device("cpu"), with_next_observation=False)
+
+
+def losses_before_and_after(run):
+    """Returns the ownership losses of the untrained and the final weights on the same positions.
+
+    Logged losses cannot be compared, because they vary by 0.1 with the games that they sample.
+    """
+    builder, saved = Builder.of(load_config(run.folder)), agent_checkpoint(run.folder)
+    untrained, trained, replay = builder.learner(), builder.learner(), builder.replay()
+    trained.restore(saved.tensors("learner"), saved.json("learner_state"))
+    replay.restore(saved.arrays("replay"), saved.json("replay_state"))
+    batch = replay.sample(256)
+    return [each.step(batch).metrics["ownership_loss"] for each in (untrained, trained)]
 
 
 def final_state(game, actions):
@@ -132,12 +146,11 @@ def test_long_runs_predict_it_on_the_squares_of_the_frame(game):
 @pytest.mark.medium
 def test_board_network_learns_it_and_its_games_train_a_run_without_it(tmp_path):
     command = f"env=open_spiel env.game=go env.parameters.board_size=4 {SHORT}".split()
-    own = "env.ownership=true", "learner.num_steps=300", "runtime.log_interval=30"
+    own = "env.ownership=true", "learner.num_steps=300"
     run = muzero.train(*command, *own, f"run_dir={tmp_path}/first")
     assert load_config(run.folder).network.transition == "changes"
-    losses = run.metrics["learner/ownership_loss"]
-    # Single records vary by 0.1 with the games that they sample.
-    assert np.nanmean(losses[1:]) < losses[0] - 0.05
+    untrained, trained = losses_before_and_after(run)
+    assert trained < untrained - 0.2
 
     data = f"data.paths={run.folder}", "data.offline=true"
     second = muzero.train(*command, *data, f"run_dir={tmp_path}/second")
