@@ -16,7 +16,7 @@ for _name in ("OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS"):
 os.environ["RAY_ENABLE_AUTO_CONNECT"] = "0"
 
 import pytest  # noqa: E402
-from hypothesis import settings  # noqa: E402
+from hypothesis import HealthCheck, settings  # noqa: E402
 
 from muzero.host.garbage import spare_collections  # noqa: E402
 from tests.promises.archives import unpack  # noqa: E402
@@ -25,8 +25,10 @@ spare_collections()
 
 # Property tests use fixed examples, so that a failure is caused by the change under test. `make
 # test-slow` samples new ones (HYPOTHESIS_PROFILE=fresh).
-settings.register_profile("fixed", derandomize=True)
-settings.register_profile("fresh", derandomize=False, print_blob=True)
+# A time limit would fail on a busy machine, or when the first example compiles a kernel.
+_UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("fixed", _UNTIMED, derandomize=True)
+settings.register_profile("fresh", _UNTIMED, derandomize=False, print_blob=True)
 settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
 
 _WHOLE_RUNS = {"promises", "integration", "runtime"}
