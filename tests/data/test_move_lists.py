@@ -170,7 +170,7 @@ def test_episodes_equal_those_of_the_environment(env: str) -> None:
     assert segment.reward[: len(played)].tolist() == [step.reward[0] for step in steps[1:]]
 
 
-@settings(max_examples=40, deadline=None)
+@settings(max_examples=40)
 @given(
     name=st.sampled_from(["tic_tac_toe", "connect_four", "othello", GO, "chess", "dots_and_boxes"]),
     seed=st.integers(0, 10**6),
@@ -190,7 +190,7 @@ def test_random_games_round_trip(name, seed, length, separator, notation, newlin
     assert list(map(actions, parse(name, content.encode(encoding), notation))) == [history] * 2
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(
     name=st.sampled_from(["connect_four", "othello", GO, "tic_tac_toe"]),
     line=st.text("0123456789abcdfBWxo(),.-+*/ ²٣ſK#|\n\t", max_size=12),

@@ -80,7 +80,7 @@ def test_reports_the_game_and_continues(record: str, message: str) -> None:
     assert message in str(invalid) and actions(before) == actions(after) == ACTIONS
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(st.integers(0, len(GAME)), st.integers(0, 3), st.text('[]{}()";%$\n1.a', max_size=3))
 def test_damaged_record_is_a_game_or_reported(at: int, removed: int, inserted: str) -> None:
     records = parse(GAME[:at] + inserted + GAME[at + removed :])

@@ -244,14 +244,14 @@ def test_reports_moves_outside_of_a_game_and_empty_files() -> None:
         parse(GAME, "tic_tac_toe")
 
 
-@settings(max_examples=40, deadline=None)
+@settings(max_examples=40)
 @given(st.lists(st.tuples(st.integers(0, 9_000), st.integers(0, 9_000)), min_size=1, max_size=4))
 def test_games_may_straddle_any_window(sizes: list[tuple[int, int]]) -> None:
     games = [" " * gap + GAME.format(f"C[{'(;x' * (size // 3)}\\]]") for gap, size in sizes]
     assert list(map(actions, parse("".join(games)))) == [ACTIONS] * len(sizes)
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 @given(st.integers(0, 60), st.integers(0, 3), st.text("();[]\\ABWSZ:a5é", max_size=3))
 def test_damaged_record_is_a_game_or_reported(at: int, removed: int, inserted: str) -> None:
     game = GAME.format("AB[aa:ab]")

@@ -12,7 +12,7 @@ from muzero.evaluation.elo import POINTS_PER_E, fit, log_likelihood
 @example(wins=0, losses=192, draws=0)  # the gradient vanishes well before the optimum
 @example(wins=0, losses=100_000, draws=0)
 @example(wins=100_000, losses=99_999, draws=50_000)
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(st.integers(0, 200), st.integers(0, 200), st.integers(0, 50))
 def test_two_players_have_a_closed_form(wins, losses, draws):
     if wins + losses + draws == 0:

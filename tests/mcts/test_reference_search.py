@@ -173,7 +173,7 @@ class Comparison:
 @pytest.mark.parametrize("table", [TABLE, TABLE | CHANCE], ids=["plain", "chance"])
 @pytest.mark.parametrize("rule", [PUCT, GUMBEL], ids=["puct", "gumbel"])
 def test_search_matches_reference_implementation(rule, table):
-    @settings(max_examples=150, deadline=None)
+    @settings(max_examples=150)
     @given(
         rule,
         st.fixed_dictionaries(table),

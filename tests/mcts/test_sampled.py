@@ -46,7 +46,7 @@ class PlainSampling:
         return ModelOutput(answer.reward, answer.discount, logits, answer.value)
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(
     st.sampled_from(KINDS),
     st.integers(2, 9),

@@ -38,7 +38,7 @@ def test_no_two_nodes_or_keys_share_their_draws():
     assert stats.kstest(np.ravel(numbers), "uniform").pvalue > 1e-3
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 @given(
     st.lists(st.integers(1, 6), min_size=1, max_size=3),
     st.integers(1, 25),
@@ -145,7 +145,7 @@ def test_every_factor_needs_a_legal_category_with_a_finite_logit():
     assert np.isnan(slots).all(axis=1).tolist() == [False, True, True]
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(
     st.integers(1, 4),
     st.integers(1, 25),

@@ -311,7 +311,7 @@ def test_changed_priority_settings_reinitialize_restored_priorities() -> None:
     assert batch.slot.tolist() == [0, 1, 2, 3] and (batch.weight == 1).all()
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(
     st.lists(st.tuples(st.integers(-1, 6), st.booleans(), st.booleans()), min_size=1, max_size=60),
     st.integers(0, 20),

@@ -233,4 +233,4 @@ class BufferMachine(RuleBasedStateMachine):
 
 
 TestBufferMatchesModel = BufferMachine.TestCase
-TestBufferMatchesModel.settings = settings(max_examples=80, stateful_step_count=40, deadline=None)
+TestBufferMatchesModel.settings = settings(max_examples=80, stateful_step_count=40)

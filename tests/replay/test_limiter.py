@@ -220,10 +220,10 @@ class Alternation(RuleBasedStateMachine):
 
 
 TestAlternation = Alternation.TestCase
-TestAlternation.settings = settings(max_examples=60, stateful_step_count=60, deadline=None)
+TestAlternation.settings = settings(max_examples=60, stateful_step_count=60)
 
 
-@settings(max_examples=500, deadline=None)
+@settings(max_examples=500)
 @given(
     st.floats(0.01, 50),
     st.integers(1, 4096),
@@ -245,7 +245,7 @@ def test_rounding_cannot_deadlock(
     assert fresh.can_insert(quantum)
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(SPI, st.integers(1, 50), st.integers(1, 50))
 def test_a_narrower_band_would_deadlock(spi: float, batch: int, quantum: int) -> None:
     """`smallest_error_buffer` is tight, except where Reverb's minimum width applies."""

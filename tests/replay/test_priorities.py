@@ -46,7 +46,7 @@ def test_initial_error_uses_the_sampling_targets() -> None:
     )
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(st.lists(st.sampled_from([0.0, 0.0, 1.0, 1e6]), min_size=8, max_size=8))
 def test_zero_priorities_can_be_sampled(priorities: list[float]) -> None:
     """Zero errors cause no division by zero and leave every position sampleable."""

@@ -72,7 +72,7 @@ def play(recorder: Recorder, games: Games, num_moves: int, skip_first: int):
     return segments, finished, running
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(
     seed=st.integers(0, 10_000),
     batch_size=st.integers(1, 4),
@@ -246,7 +246,7 @@ def sampled_numbers(segments: list[Segment]) -> list[int]:
     ]
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @example(seed=1, before=(5, 6, 2), after=(6, 3, 2), head=1, num_moves=10)  # fits exactly
 @example(seed=1, before=(5, 6, 2), after=(5, 3, 2), head=1, num_moves=10)  # one pending too many
 @example(seed=1, before=(5, 6, 2), after=(6, 3, 1), head=1, num_moves=10)  # too much context

@@ -259,12 +259,10 @@ class RetirementMachine(RuleBasedStateMachine):
 
 
 TestRetirementMatchesModel = RetirementMachine.TestCase
-TestRetirementMatchesModel.settings = settings(
-    max_examples=80, stateful_step_count=40, deadline=None
-)
+TestRetirementMatchesModel.settings = settings(max_examples=80, stateful_step_count=40)
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=300)
 @given(st.floats(0.1, 20), st.integers(1, 200), st.integers(1, 200), st.data())
 def test_starved_limiter_never_deadlocks_or_accrues_samples(
     spi: float, batch: int, quantum: int, data: st.DataObject
@@ -316,7 +314,7 @@ def test_checkpoint_without_retirement_counters_is_restored() -> None:
     assert_same_batches(fresh.sample(BATCH), buffer.sample(BATCH))
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(
     st.lists(st.tuples(st.integers(-1, 9), st.booleans()), min_size=1, max_size=30),
     st.integers(0, 15),

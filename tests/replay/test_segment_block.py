@@ -21,7 +21,7 @@ def segments(draw: st.DrawFn) -> Segment:
     return draw(st.sampled_from([whole, cut(whole, start, stop, head=head, tail=tail)]))
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(st.lists(segments(), min_size=1, max_size=5))
 def test_round_trip(given_segments: list[Segment]) -> None:
     block = SegmentBlock.of(given_segments)

@@ -38,7 +38,7 @@ def every_position(buffer: ReplayBuffer) -> Batch:
     return batch
 
 
-@settings(max_examples=80, deadline=None)
+@settings(max_examples=80)
 @given(
     games(max_length=25),
     st.lists(st.integers(1, 7), min_size=25, max_size=25),
@@ -79,7 +79,7 @@ def test_segments_of_any_length_give_the_same_batch(
         np.testing.assert_array_equal(ours, theirs, err_msg=field.name)
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(
     games(max_length=25),
     st.lists(st.integers(1, 7), min_size=25, max_size=25),

@@ -10,7 +10,7 @@ from muzero.replay.storage import Storage, _packed
 from tests.replay.test_buffer import image_segment
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(st.integers(1, 30), st.integers(1, 40), st.integers(0, 100))
 def test_packed_matches_numpy_packbits(length: int, width: int, seed: int) -> None:
     flags = np.random.default_rng(seed).random((length, width)) < 0.5

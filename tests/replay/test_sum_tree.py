@@ -9,7 +9,7 @@ from muzero.replay.sum_tree import SumTree, _find
 WEIGHTS = st.one_of(st.just(0.0), st.floats(1e-12, 1e12))
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(
     st.integers(1, 40),
     st.lists(st.lists(st.tuples(st.integers(0, 39), WEIGHTS), max_size=12), max_size=6),
@@ -31,7 +31,7 @@ def test_equals_numpy_after_any_updates(
     assert rebuilt.total == tree.total  # bit-equal, because sums depend only on the leaves
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(
     st.integers(1, 70),
     st.lists(st.tuples(st.integers(0, 69), st.integers(1, 30)), min_size=1, max_size=6),
@@ -58,7 +58,7 @@ def test_does_not_drift() -> None:
     assert tree.total == 3.5
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(st.lists(st.integers(0, 5), min_size=1, max_size=33), st.data())
 def test_find_is_the_cumulative_sum(weights: list[int], data: st.DataObject) -> None:
     if not any(weights):
@@ -70,7 +70,7 @@ def test_find_is_the_cumulative_sum(weights: list[int], data: st.DataObject) -> 
     assert _find(tree._tree, np.array([mass]))[0] == expected
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(st.lists(WEIGHTS, min_size=1, max_size=50), st.integers(0, 2**32))
 def test_zero_weight_items_are_never_sampled(weights: list[float], seed: int) -> None:
     tree = SumTree(len(weights))

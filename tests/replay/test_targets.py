@@ -72,14 +72,14 @@ def test_life_loss_in_the_middle_of_an_episode_ends_returns_and_unrolls() -> Non
     assert targets.policy_mask.tolist() == [[1, 1, 0, 0], [1, 1, 0, 0]]
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(games(), GAMMAS, st.integers(1, 14), LAMBDAS)
 def test_values_equal_the_formula(game: Game, gamma: float, n: int, lam: float) -> None:
     expected = [lambda_mix(game, t, gamma, n, lam) for t in range(game.length)]
     np.testing.assert_allclose(values(game, gamma=gamma, n=n, lam=lam), expected, atol=1e-5)
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(
     st.lists(games(max_length=8), min_size=1, max_size=3),
     GAMMAS,
@@ -150,7 +150,7 @@ def check_sample(
         assert targets.turn[t, k] == float(seen and game.players[s] == game.players[s + 1])
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(games(), GAMMAS, st.integers(1, 14), LAMBDAS, st.integers(0, 1000), st.booleans())
 def test_vtrace_and_retrace_equal_their_recursions(
     game: Game, gamma: float, n: int, lam: float, seed: int, is_retrace: bool
@@ -203,7 +203,7 @@ def test_vtrace_and_retrace_equal_their_recursions(
     np.testing.assert_allclose(found, expected, atol=1e-4)
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(games(), GAMMAS, st.integers(1, 14), LAMBDAS)
 def test_vtrace_is_the_lambda_return_of_unchanged_policies(
     game: Game, gamma: float, n: int, lam: float

@@ -161,7 +161,7 @@ def with_need(plant: Plant, need: float) -> Plant:
     return replace(plant, demand=need * per_worker * plant.num_workers)
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(plants, st.floats(0.03, 1.6), st.floats(0.125, 1.0))
 def test_reaches_the_optimum_within_two_minutes_and_stays_without_oscillating(
     plant: Plant, need: float, start: float
@@ -427,7 +427,7 @@ statistics = st.builds(
 )
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 @given(
     st.lists(statistics, min_size=1, max_size=6),
     st.booleans(),

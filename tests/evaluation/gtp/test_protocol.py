@@ -16,7 +16,7 @@ from muzero.evaluation.gtp.protocol import (
     split_response,
 )
 
-FEW = settings(max_examples=50, deadline=None)
+FEW = settings(max_examples=50)
 WORDS = st.text("abzAZ019_-.+=?", min_size=1, max_size=6)
 IDS = st.just("") | st.integers(0, 2**31 - 1).map(str)
 LINES = st.lists(st.lists(WORDS, min_size=1, max_size=3).map(" ".join), max_size=3).map("\n".join)

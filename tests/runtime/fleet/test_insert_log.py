@@ -50,7 +50,7 @@ ARRAYS = st.dictionaries(
 STAMPS = st.builds(Stamp, st.integers(0, 999), st.integers(0, 999), st.integers(1, 2**60))
 
 
-@settings(max_examples=40, deadline=None)
+@settings(max_examples=40)
 @given(records=st.lists(st.tuples(STAMPS, ARRAYS), max_size=5), transposed=st.booleans())
 def test_round_trip(tmp_path_factory, records: list, transposed: bool) -> None:
     folder = tmp_path_factory.mktemp("log")

@@ -197,7 +197,7 @@ def test_lengths_are_capped_by_the_limiter() -> None:
     assert shape(next_lease(scheduler)) == (SELFPLAY, 1, GAMES)
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(
     st.lists(st.tuples(st.floats(1e-4, 10.0), st.integers(1, 30), st.booleans()), max_size=30),
     st.floats(0.05, 5.0),

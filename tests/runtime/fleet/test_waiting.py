@@ -15,7 +15,7 @@ EVENTS = st.lists(
 )
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 @given(EVENTS)
 def test_waits_add_up_second_by_second(events: list[tuple[int, str, bool]]) -> None:
     """Compares with a timeline in which every second has at most one cause."""
