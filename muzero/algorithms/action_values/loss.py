@@ -28,6 +28,7 @@ from muzero.learner.auxiliary import AuxiliaryLoss
 from muzero.learner.context import AVERAGED_TARGET, NEXT_OBSERVATION, TARGET_NETWORK, Context
 from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part
+from muzero.learner.losses.value_metrics import value_metrics
 from muzero.learner.objective import Loss, Objective
 from muzero.network.row_actions import entropy
 from muzero.network.transition import Outcome
@@ -370,9 +371,6 @@ class ActionValueObjective(Objective[Predictions]):
     def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
         """Returns the losses, the accuracy of the values and of the model, and the entropy."""
         network, (value, target) = self.network, self._real_values(loss)
-        precise = target.double()  # float32 would round a ratio near 1 before it is subtracted
-        variance = precise.var(correction=0)
-        unexplained = (precise - value).var(correction=0) / variance.clamp(min=1e-12)
         legal = None if inputs.legal is None else inputs.legal > 0.0
         policy = network.critic.predict(loss.unrolled.latents[0], legal)[0]
         if legal is not None:
@@ -384,11 +382,7 @@ class ActionValueObjective(Objective[Predictions]):
             error = (reward - inputs.reward[0, self._modelled]).abs().mean()
             metrics["reward_error"] = network.from_unit(error)
         return metrics | {
-            "value_error": (target - value).abs().mean(),
-            "value_mean": value.mean(),
-            "value_target_mean": target.mean(),
-            "value_target_std": variance.sqrt().float(),
-            "explained_variance": torch.where(variance > 1e-12, 1.0 - unexplained, 0.0).float(),
+            **value_metrics(value, target),
             "policy_entropy": entropy(network.spec.actions, policy).mean(),
             "model_trust": network.model_trust(),
         }

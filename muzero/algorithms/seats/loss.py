@@ -23,6 +23,7 @@ from muzero.learner.auxiliary import AuxiliaryLoss
 from muzero.learner.context import Context
 from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part
+from muzero.learner.losses.value_metrics import value_metrics
 from muzero.learner.objective import Loss, Objective
 from muzero.learner.schedule import learning_rate
 
@@ -143,14 +144,8 @@ class SeatObjective(Objective[Predictions]):
 
     def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
         """Returns the losses, the accuracy of the values, and the policy's entropy."""
-        value, target = loss.unrolled.value, inputs.reward[0]
-        variance = target.var(correction=0)
-        unexplained = (target - value).var(correction=0) / variance.clamp(min=1e-12)
-        return {f"{name}_loss": part.each.mean() for name, part in loss.parts.items()} | {
-            "value_error": (target - value).abs().mean(),
-            "value_mean": value.mean(),
-            "value_target_mean": target.mean(),
-            "value_target_std": variance.sqrt(),
-            "explained_variance": torch.where(variance > 1e-12, 1.0 - unexplained, 0.0),
+        return {
+            **{f"{name}_loss": part.each.mean() for name, part in loss.parts.items()},
+            **value_metrics(loss.unrolled.value, inputs.reward[0]),
             "policy_entropy": torch.special.entr(loss.unrolled.log_policy.exp()).sum(1).mean(),
         }

@@ -12,6 +12,7 @@ from muzero.envs.actions import ActionSpec
 from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import masked_mean
 from muzero.learner.losses.policy import split_target
+from muzero.learner.losses.value_metrics import value_metrics
 from muzero.learner.objective import Loss
 from muzero.network.base import MuZeroNetwork
 from muzero.network.row_actions import entropy
@@ -68,19 +69,8 @@ def _scalar_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[
     value_support, reward_support = network.value_support, network.reward_support
     reward = reward_support.decode(loss.unrolled.reward_logits)
     root_value = value_support.decode(loss.unrolled.value_logits[0])
-    root_target, root_mask = inputs.value[0], inputs.value_mask[0]
-    error = root_target - root_value
-    variance = _variance(root_target, root_mask)
-    return {
-        "value_error": masked_mean(error.abs(), root_mask),
+    return value_metrics(root_value, inputs.value[0], inputs.value_mask[0]) | {
         "reward_error": masked_mean((reward - inputs.reward).abs(), inputs.reward_mask),
-        "value_mean": masked_mean(root_value, root_mask),
-        "value_target_mean": masked_mean(root_target, root_mask),
-        "value_target_std": variance.sqrt(),
-        # Constant targets give 0, because a NaN would spread to the logged mean.
-        "explained_variance": torch.where(
-            variance > 1e-12, 1.0 - _variance(error, root_mask) / variance.clamp(min=1e-12), 0.0
-        ),
         "value_clamped_fraction": masked_mean(
             value_support.is_clamped(inputs.value).float(), inputs.value_mask
         ),
@@ -88,10 +78,6 @@ def _scalar_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[
             reward_support.is_clamped(inputs.reward).float(), inputs.reward_mask
         ),
     }
-
-
-def _variance(values: Tensor, mask: Tensor) -> Tensor:
-    return masked_mean((values - masked_mean(values, mask)).square(), mask)
 
 
 class ClampCheck:

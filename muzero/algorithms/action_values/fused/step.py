@@ -31,6 +31,7 @@ from muzero.algorithms.action_values.network import ActionValueNetwork
 from muzero.algorithms.action_values.transition import END_WEIGHT
 from muzero.learner.diagnostics import LearnerReport
 from muzero.learner.fused_step import FusedStep
+from muzero.learner.losses.value_metrics import value_metrics
 from muzero.learner.objective import Objective
 from muzero.learner.step import generator_of
 from muzero.network.encoders.observation import ObservationEncoder
@@ -208,16 +209,9 @@ class ActionValueStep:
         policy = self._network.critic.predict(latent, legal)[0]
         if legal is not None:
             policy[~legal] = -1e9
-        precise = target.astype(np.float64)
-        variance = float(precise.var())
-        unexplained = float((precise - value).var()) / max(variance, 1e-12)
+        accuracy = value_metrics(torch.from_numpy(value), torch.from_numpy(target))
         entropies = entropy(self._module.spec.actions, torch.from_numpy(policy))
-        return {
-            "value_error": float(mean(np.abs(target - value))),
-            "value_mean": float(mean(value)),
-            "value_target_mean": float(mean(target)),
-            "value_target_std": math.sqrt(variance),
-            "explained_variance": 1.0 - unexplained if variance > 1e-12 else 0.0,
+        return {name: float(metric) for name, metric in accuracy.items()} | {
             "policy_entropy": float(entropies.mean()),
             "model_trust": self._network.model_trust(),
         }
