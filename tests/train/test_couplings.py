@@ -28,6 +28,7 @@ def test_all_triggers_exist():
         ("board", "learner.optimizer=adamw", ["optimizer"]),
         ("board", f"{LONG} runtime.overlap=true", ["local"]),
         ("board", f"{LONG} replay.capacity=90000 evaluation.interval=9", ["window", "evaluations"]),
+        ("board", f"{LONG} evaluation=none", []),
         ("board", LONG, []),
     ],
 )

@@ -70,9 +70,10 @@ def _followed(command: Command, names: list[str], *, is_long: bool) -> tuple[Com
         widths = NETWORK[-1:] if config.network.kind == "mlp" else NETWORK[:-1]
         names += [name for name in widths if value_of(config, name)]
     for coupling, coupled_names in _COUPLED.items():
+        is_off = coupling == "evaluations" and config.evaluation.interval == 0
         if (coupled := command.coupled(coupling)) is None:
             names += coupled_names
-        elif is_long:
+        elif is_long and not is_off:
             command = coupled
 
     searches = "search.num_simulations"
