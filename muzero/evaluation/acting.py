@@ -80,6 +80,9 @@ class Decision(NamedTuple):
 
     actions: ActionArray
     values: FloatArray
+    """`[B]` Q-values of the moves, or the network's values if there is no search. The root's mean
+    backup would be too low, because a search also visits poor moves.
+    """
     searched: Searched | None
     """None if plans have decided all positions."""
     visited: Keys
@@ -217,7 +220,7 @@ class Actor:
             self._count(output)
             search = self.play_search.search
             searched = Searched(root, legal, output, search.tree, search.proof())
-            return Decision(output.best_action, output.value, searched, visited)
+            return Decision(output.best_action, output.best_value, searched, visited)
 
         if self.deepening is not None and self.search is not None:
             noise = self.noise.draw(self.search.settings, legal)
@@ -225,7 +228,7 @@ class Actor:
             root, output, tree = self.deepening.run(observation, legal, states, noise, most, is_due)
             self._count(output)
             searched = Searched(root, legal, output, tree)
-            return Decision(output.best_action, output.value, searched, visited)
+            return Decision(output.best_action, output.best_value, searched, visited)
 
         is_open = np.ones(len(legal), np.bool_)
         if memories and self.follows_plans:
@@ -296,13 +299,15 @@ class Actor:
         if self.search is None:
             searched = Searched(root, legal, None, None)
             actions = self.choose_directly(root.prior_logits, legal)
+            values = root.value
         else:
             searched = self._search_tree(self.search, root, legal, is_due)
             assert searched.output is not None
             actions = self.slots.actions(searched.output.best_action)
+            values = searched.output.best_value
         if keys is not None:
             visited = with_moves(visited, keys, actions)
-        return Decision(actions, (searched.output or root).value, searched, visited)
+        return Decision(actions, values, searched, visited)
 
     def _search_tree(
         self, search: Search, root: RootOutput, legal: BoolArray, is_due: Callable[[], bool] | None

@@ -338,8 +338,8 @@ class Agent:
     ) -> tuple[ActionArray, FloatArray]:
         """Returns the actions of `act` and the `[B]` values for the player to move.
 
-        Values come from the search, or from the network if there is no search. Forced moves are
-        searched too.
+        Each is the search's Q-value of the action, or the network's value if there is no search.
+        Forced moves are searched too.
         """
         seen, legal = self._read(observation, legal, states, to_play, episodes)
         observation, states = seen.observation, seen.states

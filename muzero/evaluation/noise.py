@@ -40,7 +40,8 @@ class ChoiceNoise:
         output = search.result()
         if self._draws_from_visits(search.settings):
             chosen = select_actions(output, legal, self._scale, self._rng)
-            return search.prefer_certain(replace(output, best_action=chosen))
+            value = output.qvalues[np.arange(len(chosen)), chosen]
+            return search.prefer_certain(replace(output, best_action=chosen, best_value=value))
         return output
 
     def _draws_from_visits(self, settings: SearchSettings) -> bool:

@@ -30,16 +30,15 @@ class Analysis:
     prior: FloatArray
     """`[A]` prior probability of the root's actions; 0 where illegal."""
     visits: IntArray
-    """`[A]` visit counts. This and the fields below are defined as in `mcts.SearchOutput`."""
+    """`[A]` visit counts. This and the two fields below are defined as in `mcts.SearchOutput`."""
     qvalues: FloatArray
     policy: FloatArray
     value: float
-    """Root value. All values here are from the perspective of the player to move."""
+    """Q-value of `best_action`. All values here are from the perspective of the player to move."""
     network_value: float
     """The network's value of the root."""
     best_action: int
     """Index into `actions` and the other per-action arrays."""
-    best_value: float
     depth: float
     tree: SavedTree
     actions: ActionArray

@@ -39,7 +39,7 @@ def value_of(session: Session, position: Position) -> tuple[float | None, str]:
         return None, "hidden"
     sign = -1.0 if position.to_play == 1 else 1.0
     if position.analysis is not None:
-        return sign * position.analysis.best_value, "search"
+        return sign * position.analysis.value, "search"
     if position.network_value is not None:
         return sign * position.network_value, "network"
     return None, "none"
@@ -60,7 +60,7 @@ def losses(session: Session) -> list[float | None]:
             continue
         own = value if move.player == 0 else -value
         gained = move.reward + session.analyst.discount * own
-        found.append(before.analysis.best_value - gained)
+        found.append(before.analysis.value - gained)
     return found
 
 

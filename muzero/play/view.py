@@ -128,7 +128,6 @@ def _analysis(session: Session, ply: int) -> dict[str, Any] | None:
         "ply": ply,
         "to_play": position.to_play,
         "best_action": analysis.best_action,
-        "best_value": analysis.best_value,
         "num_nodes": int((analysis.tree.visits > 0).sum()),
         "moves": root_moves(session, position),
     }

@@ -50,6 +50,13 @@ def test_connect_four_agent_finds_decisive_moves(
     assert player.agent.act([state])[0] in best
 
 
+def test_value_of_a_win_excludes_the_losing_moves_that_were_searched(player: AgentPlayer) -> None:
+    # Column 3 wins, and every other move but the block in column 0 loses at once.
+    state = state_of("connect_four", 3, 0, 3, 0, 3, 0)
+    assert player.agent.choose(state).value == pytest.approx(1.0, abs=0.1)
+    assert player.agent.judge([state])[1][0] == pytest.approx(1.0, abs=0.1)
+
+
 def test_connect_four_agent_beats_rollouts(player: AgentPlayer) -> None:
     game = pyspiel.load_game("connect_four")
     opponents = {"rollout:50": make_opponent("rollout:50", game)}

@@ -59,7 +59,7 @@ def test_matches_and_the_page_take_the_win(state, kind, noise):
     assert player.select([state] * 8, range(8)) == [WINNING] * 8
 
     analysis = Analyst(builder, TwoCheckpoints(builder)).analyse(state, 0, 20)
-    assert (analysis.best_action, analysis.best_value) == (WINNING, 1.0)
+    assert (analysis.best_action, analysis.value) == (WINNING, 1.0)
     assert analysis.policy.argmax() == MISLEADING
 
 

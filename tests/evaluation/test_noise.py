@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+import torch
 
 from muzero.config.compose import compose
 from muzero.runtime.assembly.components import Builder
@@ -42,3 +43,18 @@ def test_noise_is_on_by_default_only_for_single_player(env, is_noisy):
     observation = np.zeros((32, *builder.spec.observation_shape), np.float32)
     played = {tuple(agent.act(observation).tolist()) for _ in range(10)}
     assert (len(played) > 1) == is_noisy
+
+
+def test_value_belongs_to_the_sampled_move():
+    config = compose(["env=gym", "env.id=CartPole-v1", "search=puct", "evaluation.noise=1"])
+    builder = Builder.of(config)
+    agent, network = builder.agent(32, 5), builder.network()
+    generator = torch.Generator().manual_seed(0)
+    for parameter in network.parameters():  # a new network gives every move the same value
+        torch.nn.init.normal_(parameter, std=0.1, generator=generator)
+    agent.model.load(network.state_dict(), 1)
+    observation = np.zeros((32, *builder.spec.observation_shape), np.float32)
+    decision = agent.actor.decide(observation, np.ones((32, 2), np.bool_))
+    qvalues = decision.searched.output.qvalues
+    assert len(set(decision.values.tolist())) == 2
+    np.testing.assert_array_equal(decision.values, qvalues[np.arange(32), decision.actions])

@@ -154,9 +154,7 @@ def test_losses_measure_value_lost_by_each_move():
     session.new_game(session.version, [0, 3, 1, 4, 2])
     for ply in range(5):
         analysis = session.analyse(session.version, ply)
-        session.positions[ply].analysis = replace(
-            analysis, best_value=(0.0, 0.1, 0.8, -0.9, 1.0)[ply]
-        )
+        session.positions[ply].analysis = replace(analysis, value=(0.0, 0.1, 0.8, -0.9, 1.0)[ply])
     gamma = session.analyst.discount
     expected = [
         0.0 - gamma * -0.1,
@@ -177,6 +175,6 @@ def test_view_reports_values_for_player_0(session):
     values = view(session)["values"]
     for position, result in zip(session.positions, values, strict=True):
         sign = 1.0 if position.to_play == 0 else -1.0
-        assert result["value"] == pytest.approx(sign * position.analysis.best_value)
+        assert result["value"] == pytest.approx(sign * position.analysis.value)
         assert result["source"] == "search"
     assert np.isfinite([result["value"] for result in values]).all()

@@ -59,7 +59,7 @@ def test_analysis_matches_direct_search(session):
     np.testing.assert_array_equal(analysis.visits, output.visits[0])
     np.testing.assert_array_equal(analysis.qvalues, output.qvalues[0])
     np.testing.assert_array_equal(analysis.policy, output.policy[0])
-    assert analysis.value == output.value[0]
+    assert analysis.value == output.best_value[0]
     assert analysis.best_action == output.best_action[0]
     assert analysis.network_value == root.value[0]
     logits = np.where(legal[0], root.prior_logits[0], -np.inf)

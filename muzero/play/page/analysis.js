@@ -60,7 +60,7 @@ function drawSearch() {
     return;
   }
   const cut = analysis.made < analysis.planned ? ` of ${analysis.planned} (${analysis.is_proved ? "proved" : "stopped early"})` : "";
-  $("search-text").textContent = `The best move has q ${signed(analysis.best_value)}. The mean over all moves that were tried is ${signed(analysis.value)}, and the network alone estimates ${signed(analysis.network_value)}. ${analysis.made}${cut} simulations with the weights of step ${analysis.step}, mean depth ${analysis.depth.toFixed(1)}.`;
+  $("search-text").textContent = `The best move has q ${signed(analysis.value)}, and the network alone estimates ${signed(analysis.network_value)}. ${analysis.made}${cut} simulations with the weights of step ${analysis.step}, mean depth ${analysis.depth.toFixed(1)}.`;
   if (game.settings.dynamics === "rules") $("search-text").textContent += " The search uses the rules of the game, not the learned model.";
   for (const move of analysis.moves) {
     const first = move.line && move.line[0];

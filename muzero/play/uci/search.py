@@ -160,7 +160,7 @@ class MoveSearch:
         self._variation = principal_variation(state, analysis)
         is_mate = any(state.child(analysis.best_action).returns())
         outcome, plies = analysis.proof or (float(is_mate), 1)
-        score = f"cp {centipawns(analysis.best_value)}"
+        score = f"cp {centipawns(analysis.value)}"
         if outcome:
             score = f"mate {round(outcome) * ((plies + 1) // 2)}"
         milliseconds = round(1_000 * (time.monotonic() - self._start))
