@@ -47,7 +47,9 @@ def decisions(run: Path) -> dict[str, list[float]]:
     for num_simulations in (0,) if load_config(run).env.seats else (0, 8):
         agent = muzero.load_agent(run, num_simulations=num_simulations)
         move = agent.choose(*agent.make_env().reset(seed=0))
-        found[f"value_{num_simulations}"] = [move.value]
+        # Releases up to b1b35624 returned the root's mean as `move.value`, and recorded that.
+        value = float(move.tree.value[0]) if num_simulations else move.value
+        found[f"value_{num_simulations}"] = [value]
         found[f"policy_{num_simulations}"] = list(move.policy.values())
     if load_config(run).evaluation.graph_simulations:  # a number of simulations selects the tree
         agent = muzero.load_agent(run)

@@ -92,8 +92,8 @@ def test_continuous_actions_are_searched_with_true_rewards():
     env = make_env(config.env, 2)
     step, agent = env.reset(0), Builder.of(config).agent(2, 1)
     actions, values = agent.judge(step.frame, step.legal, env.states([0, 1]))
-    # The root value is the mean of the network's value, 0, and the one simulation.
-    np.testing.assert_allclose(2 * values, env.step(actions).reward, rtol=1e-5)
+    # A new network values the next state at 0, so the Q-value is the reward.
+    np.testing.assert_allclose(values, env.step(actions).reward, rtol=1e-5)
 
 
 @pytest.mark.medium
