@@ -12,7 +12,7 @@ An action whose logit is minus infinity is "absent": it does not exist at that n
 selected.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple, Protocol
 
 import numpy as np
@@ -127,3 +127,8 @@ class SearchOutput:
     """`[B]` mean depth of the simulations, in edges."""
     num_simulations: IntArray
     """`[B]` number of simulations that were run."""
+
+    def with_best_action(self, action: IntArray) -> SearchOutput:
+        """Returns a copy with `action` `[B]` as `best_action`, and its Q-value as `best_value`."""
+        value = self.qvalues[np.arange(len(action)), action]
+        return replace(self, best_action=action, best_value=value)

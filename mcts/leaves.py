@@ -168,9 +168,7 @@ class LeafSearch(Search):
             output = replace(output, policy=weights / weights.sum(1, keepdims=True))
         is_best = output.policy == output.policy.max(1, keepdims=True)
         best = np.where(is_best, output.qvalues, -np.inf).argmax(1).astype(np.int32)
-        return replace(
-            output, best_action=best, best_value=output.qvalues[np.arange(len(best)), best]
-        )
+        return output.with_best_action(best)
 
     def _num_made(self) -> IntArray:
         root_visits = self.tree.visits[:, ROOT_INDEX]

@@ -1,7 +1,6 @@
 """Batched search: `begin`, then `select` and `update` once per simulation, then `result`."""
 
 import math
-from dataclasses import replace
 from typing import Any, cast
 
 import numpy as np
@@ -261,8 +260,7 @@ class Search:
             output.qvalues,
             best,
         )
-        best_value = output.qvalues[np.arange(len(best)), best]
-        return replace(output, best_action=best, best_value=best_value)
+        return output.with_best_action(best)
 
     def _statistics(self) -> SearchOutput:
         if not self._is_begun:

@@ -40,8 +40,7 @@ class ChoiceNoise:
         output = search.result()
         if self._draws_from_visits(search.settings):
             chosen = select_actions(output, legal, self._scale, self._rng)
-            value = output.qvalues[np.arange(len(chosen)), chosen]
-            return search.prefer_certain(replace(output, best_action=chosen, best_value=value))
+            return search.prefer_certain(output.with_best_action(chosen))
         return output
 
     def _draws_from_visits(self, settings: SearchSettings) -> bool:
