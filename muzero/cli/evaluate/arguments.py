@@ -25,10 +25,10 @@ class EvaluateArguments:
     opponent: str | None = None
     """`random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, `gnubg[:<plies>]`, a GTP
     engine (`"gtp:gnugo --mode gtp"`), a chess engine (`uci:stockfish`), or another run (a
-    directory, or `builtin:connect_four`); null uses the run's opponents.
+    directory, or `builtin:connect_four`); null uses the run's opponents, or else `random`.
     """
     games: int | None = None
-    """Games per opponent, or episodes; null uses the run's `evaluation.games`."""
+    """Games per opponent, or episodes; null uses the run's `evaluation.games`, or 20 if it is 0."""
     simulations: int | None = None
     """Simulations per move; null uses the run's setting, and 0 plays without search."""
     exhaustive: bool | None = None

@@ -15,9 +15,11 @@ from muzero.storage.runs import check_checkpoint, results_folder, run_folder
 if TYPE_CHECKING:
     from torch import Tensor
 
+    from muzero.config.schema import Config
     from muzero.runtime.assembly.components import Builder
 
 _FRESH_SEED = 1  # for a checkpoint that was selected by evaluations during training
+_DEFAULT_GAMES = 20  # for a run that was trained without evaluation
 
 
 def main() -> None:
@@ -65,12 +67,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     run_dir = run_folder(arguments.run)
     config = load_config_for_inference(run_dir, overrides)
     evaluation = config.evaluation
-    if arguments.opponent is not None:
-        evaluation.opponents = [arguments.opponent]
-    elif not any(each.startswith("evaluation.opponents=") for each in overrides):
-        evaluation.opponents = _without_engines(evaluation.opponents)
-    if arguments.games is not None:
-        evaluation.games = arguments.games
+    _choose_games(config, arguments, overrides)
     if arguments.simulations is not None:
         evaluation.num_simulations = arguments.simulations
         evaluation.graph_simulations = 0
@@ -143,6 +140,27 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         untrained = _evaluated(builder, start, 0, seeds, "the same search, untrained network")
         final["baselines"] = {"network": network, "untrained": untrained}
     print(json.dumps(final))
+
+
+def _choose_games(config: "Config", arguments: EvaluateArguments, overrides: list[str]) -> None:
+    """Sets the opponents and the number of games, also for a run that trained without any."""
+    from muzero.config.environments import OpenSpielConfig
+
+    evaluation = config.evaluation
+    given = {override.partition("=")[0] for override in overrides}
+    if arguments.opponent is not None:
+        evaluation.opponents = [arguments.opponent]
+    elif "evaluation.opponents" not in given:
+        evaluation.opponents = _without_engines(evaluation.opponents)
+        # Other games are played against random moves without a named opponent.
+        needs_opponent = isinstance(config.env, OpenSpielConfig) or config.env.seats
+        if needs_opponent and not evaluation.opponents:
+            evaluation.opponents = ["random"]
+
+    if arguments.games is not None:
+        evaluation.games = arguments.games
+    elif evaluation.games == 0 and "evaluation.games" not in given:
+        evaluation.games = _DEFAULT_GAMES
 
 
 def _without_engines(saved: list[str]) -> list[str]:
@@ -226,6 +244,8 @@ def _evaluated(
         of_seed = f"seed {seed}" if seeds is not None and len(seeds) > 1 else ""
         with showing_progress(" ".join(filter(None, ("evaluating", who, of_seed))), print_progress):
             reports = evaluator.evaluate(weights, version, place, fresh_seed=seed)
+        if not reports:
+            raise ValueError("nothing was evaluated; give, for example, opponent=random games=20")
         for report in reports:
             print(": ".join(filter(None, (who, of_seed, describe(report)))))
             if note := cut_short(report):
