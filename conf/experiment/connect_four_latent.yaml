@@ -1,6 +1,6 @@
 # @package _global_
-# Connect Four with the latent model, as builtin:connect_four was trained. One to two hours on two
-# cores. Its search takes most of that time, so it also suits a fleet of self-play workers.
+# Connect Four with the latent model. One to two hours on two cores. Its search takes most of that
+# time, so it also suits a fleet of self-play workers.
 defaults:
   - override /env: connect_four
   - override /network: resnet_deep

@@ -133,7 +133,7 @@ def stored(tmp_path_factory):
                     target.write_bytes(archive.extractfile(member).read())
     downloaded = tmp_path / "downloaded"
     downloaded.mkdir()
-    shutil.copy(DIRECTORY / "connect_four" / "config.yaml", downloaded)
+    shutil.copy(DIRECTORY / "othello" / "config.yaml", downloaded)
     (downloaded / MARKER).touch()
     runs = [path.parent for root in (tmp_path, DIRECTORY) for path in root.rglob("config.yaml")]
     assert len(runs) > 40

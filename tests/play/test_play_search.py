@@ -9,7 +9,8 @@ import torch
 from open_spiel.python.algorithms.minimax import alpha_beta_search
 
 import muzero
-from muzero.config.store import load_config
+from muzero.checkpoint import CheckpointManager
+from muzero.config.store import load_config, save_config
 from muzero.inference.local import LocalModel
 from muzero.network.base import ILLEGAL_PENALTY
 from muzero.play.analyst import Analyst, RunCheckpoints
@@ -17,6 +18,7 @@ from muzero.play.errors import RequestError
 from muzero.play.session import Session
 from muzero.runtime.assembly.components import Builder
 from muzero.storage.runs import run_folder
+from tests.play.games import make_builder
 
 OTHELLO = "builtin:othello"
 LEAVES = ["evaluation.play_leaves=16"]
@@ -43,6 +45,17 @@ def small_trees(monkeypatch):
 @pytest.fixture(scope="module")
 def loaded():
     return muzero.load_agent(OTHELLO, num_simulations=64, batch_size=1, overrides=LEAVES)
+
+
+@pytest.fixture(scope="module")
+def latent(tmp_path_factory):
+    """The directory of an untrained Connect Four agent with a latent model."""
+    folder = tmp_path_factory.mktemp("latent")
+    builder = make_builder("experiment=connect_four_latent")
+    save_config(builder.config, folder)
+    with CheckpointManager(folder / "checkpoints") as manager:
+        manager.save(1, {"acting": builder.network().state_dict()})
+    return folder
 
 
 @pytest.fixture
@@ -94,16 +107,23 @@ def test_another_line_or_new_weights_start_a_new_tree(agent):
     assert simulations(agent, after("othello", 26))[1] == 64
 
 
-def test_a_latent_model_keeps_no_tree_that_it_only_imagined():
-    agent = muzero.load_agent("builtin:connect_four", overrides=LEAVES)
+def test_a_latent_model_keeps_no_tree_that_it_only_imagined(latent):
+    agent = muzero.load_agent(latent, overrides=LEAVES)
     move = simulations(agent, after("connect_four"))[0].action
     assert simulations(agent, after("connect_four", move))[1] == 64
 
 
+def test_a_model_of_changes_keeps_the_tree_that_it_predicted():
+    agent = muzero.load_agent("builtin:connect_four", overrides=LEAVES)
+    first = simulations(agent, after("connect_four"))[0]
+    made = simulations(agent, after("connect_four", first.action))[1]
+    assert made == 64 - (first.visits[first.action] - 1) < 64
+
+
 @pytest.mark.parametrize(("error", "is_kept"), [(0.05, True), (0.5, False)])
-def test_bfloat16_latents_are_compared_by_value(error, is_kept):
+def test_bfloat16_latents_are_compared_by_value(latent, error, is_kept):
     overrides = ["search.bfloat16=true", "search.backend=torch"]
-    agent = muzero.load_agent("builtin:connect_four", batch_size=1, overrides=overrides)
+    agent = muzero.load_agent(latent, batch_size=1, overrides=overrides)
     search = agent.actor.play_search
     seen = agent.translator.position(after("connect_four"), {})
     search.run(seen.observation, seen.legal, None, seen.line, 4, None)
@@ -140,7 +160,7 @@ def test_a_time_gets_the_search_for_play_unless_simulations_are_given(monkeypatc
     assert simulations(muzero.load_agent(OTHELLO, num_simulations=8), after("othello"))[1] == 8
 
 
-def test_moves_that_a_learned_model_rules_out_are_never_searched(monkeypatch):
+def test_moves_that_a_learned_model_rules_out_are_never_searched(latent, monkeypatch):
     recurrent = LocalModel.recurrent
     below_root = []
 
@@ -151,7 +171,7 @@ def test_moves_that_a_learned_model_rules_out_are_never_searched(monkeypatch):
         return output
 
     monkeypatch.setattr(LocalModel, "recurrent", with_one_legal_move)
-    simulations(muzero.load_agent("builtin:connect_four"), after("connect_four"))
+    simulations(muzero.load_agent(latent), after("connect_four"))
     assert set(below_root) == {0}
 
 

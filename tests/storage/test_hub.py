@@ -14,10 +14,13 @@ from safetensors.torch import load
 
 from muzero import export_agent, load_agent
 from muzero.checkpoint import CheckpointManager
+from muzero.runtime.players import open_checkpoint
 from muzero.storage.runs import results_folder, run_folder, saved_run
 from tests.storage.mock_hub import Files, MockHub, commit_of
 
-CHECKPOINT = "checkpoints/step_00060000"
+STEP = open_checkpoint(run_folder("builtin:connect_four")).step
+LOWER_STEP = STEP // 2
+CHECKPOINT = f"checkpoints/step_{STEP:08d}"
 WEIGHTS, MANIFEST = f"{CHECKPOINT}/acting.safetensors", f"{CHECKPOINT}/MANIFEST.json"
 
 
@@ -88,27 +91,27 @@ def test_manifest_cannot_request_other_files(hub: MockHub, path: str) -> None:
 
 def test_updated_agent_plays_even_with_a_lower_step(hub: MockHub, tmp_path: Path) -> None:
     old = hub.repositories["ann/four"]
-    assert load_agent("hf://ann/four", num_simulations=0, device="cpu").model.version == 60_000
+    assert load_agent("hf://ann/four", num_simulations=0, device="cpu").model.version == STEP
     with CheckpointManager(tmp_path / "new" / "checkpoints") as manager:
-        manager.save(45_000, {"acting": load(old[WEIGHTS])})
+        manager.save(LOWER_STEP, {"acting": load(old[WEIGHTS])})
     hub.repositories["ann/four"] = files_of(tmp_path / "new") | {"config.yaml": old["config.yaml"]}
-    assert load_agent("hf://ann/four", num_simulations=0, device="cpu").model.version == 45_000
+    assert load_agent("hf://ann/four", num_simulations=0, device="cpu").model.version == LOWER_STEP
 
 
 def test_second_upload_plays_although_the_first_remains(hub: MockHub, tmp_path: Path) -> None:
     old, run = hub.repositories["ann/four"], tmp_path / "run"
     with CheckpointManager(run / "checkpoints") as manager:
-        manager.save(45_000, {"acting": load(old[WEIGHTS])})
+        manager.save(LOWER_STEP, {"acting": load(old[WEIGHTS])})
     (run / "config.yaml").write_bytes(old["config.yaml"])
     folder = export_agent(run, tmp_path / "agent").folder
     hub.repositories["ann/four"] = old | files_of(folder)
-    assert load_agent("hf://ann/four", num_simulations=0, device="cpu").model.version == 45_000
+    assert load_agent("hf://ann/four", num_simulations=0, device="cpu").model.version == LOWER_STEP
     assert WEIGHTS not in hub.downloads
     # As after `hf download --local-dir`, or a Git clone.
     shutil.copytree(run_folder("builtin:connect_four") / CHECKPOINT, folder / CHECKPOINT)
-    assert load_agent(folder, num_simulations=0, device="cpu").model.version == 45_000
-    shutil.rmtree(folder / "checkpoints" / "step_00045000")
-    with pytest.raises(ValueError, match="no checkpoint of learner step 45000"):
+    assert load_agent(folder, num_simulations=0, device="cpu").model.version == LOWER_STEP
+    shutil.rmtree(folder / "checkpoints" / f"step_{LOWER_STEP:08d}")
+    with pytest.raises(ValueError, match=f"no checkpoint of learner step {LOWER_STEP}"):
         load_agent(folder)
 
 
