@@ -151,11 +151,10 @@ def _choose_games(config: "Config", arguments: EvaluateArguments, overrides: lis
     if arguments.opponent is not None:
         evaluation.opponents = [arguments.opponent]
     elif "evaluation.opponents" not in given:
-        evaluation.opponents = _without_engines(evaluation.opponents)
-        # Other games are played against random moves without a named opponent.
-        needs_opponent = isinstance(config.env, OpenSpielConfig) or config.env.seats
-        if needs_opponent and not evaluation.opponents:
-            evaluation.opponents = ["random"]
+        saved = evaluation.opponents
+        # A Gymnasium game without opponents is already played against random moves, in a batch.
+        if saved or isinstance(config.env, OpenSpielConfig) or config.env.seats:
+            evaluation.opponents = _without_engines(saved) or ["random"]
 
     if arguments.games is not None:
         evaluation.games = arguments.games
@@ -169,7 +168,7 @@ def _without_engines(saved: list[str]) -> list[str]:
     engines = [name for name in saved if name.startswith(prefixes)]
     for name in engines:
         print(f"Skipping the saved opponent {name!r}; pass it as opponent= to start it.")
-    return [name for name in saved if name not in engines] or (["random"] if engines else [])
+    return [name for name in saved if name not in engines]
 
 
 def _reject_unsupported(
