@@ -4,20 +4,16 @@ from pathlib import Path
 
 import pytest
 
-from muzero.checkpoint import CheckpointManager
 from muzero.cli.inspect import InspectArguments, inspect
 from muzero.config.compose import compose
-from muzero.config.store import save_config
-from muzero.runtime.assembly.components import Builder
+from tests.runtime.runs import save_untrained
 
 
 def test_tree_of_a_game_that_starts_with_chance(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     config = compose(["env=2048", "network=mlp"])
-    save_config(config, tmp_path)
-    with CheckpointManager(tmp_path / "checkpoints") as manager:
-        manager.save(1, {"acting": dict(Builder.of(config).network().state_dict())})
+    save_untrained(config, tmp_path)
     inspect(InspectArguments(run=str(tmp_path), show="tree", simulations=8), [])
     output = capsys.readouterr().out
     assert "player 0 to move" in output

@@ -4,20 +4,16 @@ import math
 
 import pytest
 
-from muzero.checkpoint import CheckpointManager
 from muzero.cli.inspect import InspectArguments, inspect
 from muzero.config.compose import compose
-from muzero.config.store import save_config
 from muzero.diagnosis import diagnose
 from muzero.report.diagnosis import DIAGNOSIS_FILE, Diagnosis, diagnosis_html
-from muzero.runtime.assembly.components import Builder
+from tests.runtime.runs import save_untrained
 
 
 def save_agent(run_dir, *overrides):
     config = compose([*overrides, "debug=smoke", "evaluation.max_episode_steps=6"])
-    save_config(config, run_dir)
-    with CheckpointManager(run_dir / "checkpoints") as manager:
-        manager.save(1, {"acting": dict(Builder.of(config).network().state_dict())})
+    save_untrained(config, run_dir)
 
 
 def test_command_prints_the_diagnosis_and_adds_it_to_the_report(released, capsys):

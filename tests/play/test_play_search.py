@@ -9,8 +9,8 @@ import torch
 from open_spiel.python.algorithms.minimax import alpha_beta_search
 
 import muzero
-from muzero.checkpoint import CheckpointManager
-from muzero.config.store import load_config, save_config
+from muzero.config.compose import compose
+from muzero.config.store import load_config
 from muzero.inference.local import LocalModel
 from muzero.network.base import ILLEGAL_PENALTY
 from muzero.play.analyst import Analyst, RunCheckpoints
@@ -18,7 +18,7 @@ from muzero.play.errors import RequestError
 from muzero.play.session import Session
 from muzero.runtime.assembly.components import Builder
 from muzero.storage.runs import run_folder
-from tests.play.games import make_builder
+from tests.runtime.runs import save_untrained
 
 OTHELLO = "builtin:othello"
 LEAVES = ["evaluation.play_leaves=16"]
@@ -51,10 +51,7 @@ def loaded():
 def latent(tmp_path_factory):
     """The directory of an untrained Connect Four agent with a latent model."""
     folder = tmp_path_factory.mktemp("latent")
-    builder = make_builder("experiment=connect_four_latent")
-    save_config(builder.config, folder)
-    with CheckpointManager(folder / "checkpoints") as manager:
-        manager.save(1, {"acting": builder.network().state_dict()})
+    save_untrained(compose(["experiment=connect_four_latent"]), folder)
     return folder
 
 
