@@ -9,6 +9,7 @@ import io
 import json
 import logging
 import os
+import re
 import signal
 import sys
 import tomllib
@@ -19,6 +20,12 @@ from typing import Any
 
 PROJECT = Path(__file__).resolve().parents[1] / "pyproject.toml"
 COMMANDS = tomllib.loads(PROJECT.read_text(encoding="utf-8"))["project"]["scripts"]
+TIMED_LINE = re.compile(r"^.+( \([\d,]+ random moves so far\)|\d:\d\d:\d\d so far)\n", re.MULTILINE)
+
+
+def without_timed_lines(text: str) -> str:
+    """Removes progress lines that appear after some seconds, and thus only on a slow machine."""
+    return TIMED_LINE.sub("", text)
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +80,7 @@ def run_as_command(
             main()
         except SystemExit as leaving:
             left = leaving.code if isinstance(leaving.code, int) else int(leaving.code is not None)
-    printed = Printed(out.getvalue(), err.getvalue())
+    printed = Printed(out.getvalue(), without_timed_lines(err.getvalue()))
     assert left == status, printed.all
     assert "Traceback" not in printed.all, printed.all
     return printed

@@ -11,6 +11,7 @@ from muzero.evaluation.evaluator import evaluate_opponents
 from muzero.evaluation.players import RandomPlayer
 from muzero.runtime.periodic_evaluation import worker
 from tests.runtime.runs import until
+from tests.typed import without_timed_lines
 
 
 @pytest.fixture(autouse=True)
@@ -35,6 +36,7 @@ def test_progress_is_shown_while_an_opponent_thinks():
             RandomPlayer(), {"slow": Slow()}, game, games=1, max_opening_moves=0, seed=0
         )
     assert any(line.startswith(expected) for line in lines)
+    assert without_timed_lines("\n".join([*lines, "an error\n"])) == "an error\n"
     assert threading.active_count() <= threads
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from muzero.runtime.players import open_checkpoint
+from tests.typed import without_timed_lines
 
 # Background jobs of a shell ignore Ctrl-C, and so would processes started by a test in one.
 HEEDS_CTRL_C = """
@@ -59,7 +60,7 @@ def interrupt(
         finally:
             process.kill()
     assert process.returncode == code, rest + errors.read_text()
-    return rest, errors.read_text()
+    return rest, without_timed_lines(errors.read_text())
 
 
 @pytest.mark.medium

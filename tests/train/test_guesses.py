@@ -20,6 +20,7 @@ from tests.grids.test_runs import weights
 from tests.planning.maze import TASK
 from tests.train.layouts import resolved
 from tests.train.test_passes import CLAIMS, Claims
+from tests.typed import without_timed_lines
 
 SHARED = np.random.default_rng(0)
 
@@ -142,7 +143,9 @@ def test_a_game_is_probed_once_and_shows_its_progress(monkeypatch, capsys):
     monkeypatch.setattr(probe_progress, "time", SimpleNamespace(monotonic=lambda: len(moves) / 50))
     resolved(f"{CLAIMS} env.kwargs.shape=[3,4]")
     assert len(moves) < 10_000
-    assert capsys.readouterr().err.count("random moves so far") >= len(moves) // 600
+    shown = capsys.readouterr().err
+    assert shown.count("random moves so far") >= len(moves) // 600
+    assert without_timed_lines(f"{shown}an error\n") == "an error\n"
 
 
 class Stop(muzero.Callback):
