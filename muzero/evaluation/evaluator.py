@@ -7,6 +7,7 @@ from typing import Any
 from muzero.config.schema import EvaluationConfig
 from muzero.envs.game import Game, is_gym_game
 from muzero.envs.open_spiel.games.chess_moves import is_chess
+from muzero.evaluation.agent import Agent
 from muzero.evaluation.arena import (
     MatchResult,
     can_replay,
@@ -27,6 +28,7 @@ from muzero.evaluation.gtp.player import GtpPlayer
 from muzero.evaluation.patience import UNLIMITED, Patience
 from muzero.evaluation.pgn import write_pgn
 from muzero.evaluation.players import (
+    AgentPlayer,
     AlphaBetaPlayer,
     FunctionPlayer,
     PerfectPlayer,
@@ -168,6 +170,9 @@ def evaluate_opponents(
             )
         if game.get_type().short_name == "go":
             report["repetition_games"] = sum(record.repeated for record in result.distinct())
+        if isinstance(opponent, AgentPlayer) and isinstance(opponent.agent, Agent):
+            search = opponent.agent.settings
+            report["opponent_simulations"] = 0 if search is None else search.num_simulations
         if isinstance(opponent, ExternalPlayer):
             report["resigned_games"] = sum(record.resigned for record in result.distinct())
             report["adjudicated_games"] = sum(record.adjudicated for record in result.distinct())

@@ -75,6 +75,15 @@ def test_another_run_as_opponent(trained):
     assert evaluate(trained, f"opponent={trained}", "games=10").result["games"] == 10
 
 
+def test_match_reports_that_the_opponent_keeps_its_own_simulations(trained):
+    own = evaluate(trained, "opponent=random", "games=2").result
+    assert "opponent_simulations" not in own
+
+    printed = evaluate(trained, f"opponent={trained}", "games=2", "simulations=0")
+    assert printed.result["opponent_simulations"] == own["simulations"] > 0
+    assert f"the opponent had its own {own['simulations']} simulations per move" in printed.out
+
+
 def test_inspect_shows_checkpoints_games_and_a_tree(trained):
     assert "checkpoint 20: intact" in inspect(trained).out
     games = inspect(trained, "show=games").out

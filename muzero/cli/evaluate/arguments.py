@@ -30,7 +30,9 @@ class EvaluateArguments:
     games: int | None = None
     """Games per opponent, or episodes; null uses the run's `evaluation.games`, or 20 if it is 0."""
     simulations: int | None = None
-    """Simulations per move; null uses the run's setting, and 0 plays without search."""
+    """Simulations per move; null uses the run's setting, and 0 plays without search. A run that is
+    the opponent keeps its own.
+    """
     exhaustive: bool | None = None
     """For small games, evaluate all positions and all replies; null uses the run's setting."""
     positions: Any = None

@@ -304,6 +304,8 @@ def describe(report: dict[str, Any]) -> str:
         f"({report['duplicate_games']} duplicates left out); brackets show 95 % confidence "
         "intervals"
     )
+    if "opponent_simulations" in report:
+        line += f"; the opponent had its own {report['opponent_simulations']} simulations per move"
     if ahead := report["cut_games"] - report["undecided"]:
         line += f"; {ahead} truncated games were decided by their scores so far"
     if report.get("resigned_games"):
