@@ -234,6 +234,11 @@ class SelfPlayConfig:
     with the square root of the search's. While a run has switched to its model, it makes a quarter
     as many. 0 disables the measurement; a new run chooses 0.15.
     """
+    finds_wins: bool = False
+    """While a two-player game without chance is searched with the rules: try every legal move for
+    [an immediate win](methods.md#immediate-wins), and search only those if there are any. A new
+    run chooses it for an OpenSpiel game with over 16 legal moves on average.
+    """
     allow_misreading: bool = False
     """Continue with a warning if a grid or a board reads a cell's value as another one, because
     neither its space nor random play showed that value. Otherwise the run stops.

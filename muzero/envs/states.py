@@ -151,6 +151,13 @@ class GameRules(Protocol):
         """
         ...
 
+    def final_rewards(self, states: Sequence[State], actions: Sequence[list[int]]) -> FloatArray:
+        """Returns the reward of each legal move that ends its game, and minus infinity for others.
+
+        The moves `actions[n]` of one state are adjacent. The game must have no chance.
+        """
+        ...
+
     def legal(self, states: Sequence[State]) -> BoolArray:
         """Returns the `[n, A]` legal action masks."""
         ...

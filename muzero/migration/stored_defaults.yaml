@@ -207,6 +207,7 @@ selfplay:
   graph_simulations: 0
   familiar_count: null
   model_check_fraction: 0.0
+  finds_wins: false
   allow_misreading: true
   segment_length: 200
   weights_interval: 1

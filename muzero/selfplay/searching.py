@@ -38,6 +38,7 @@ from muzero.inference.revisits import make_revisit_cost, no_memories
 from muzero.inference.root_batch import RootBatch
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
+from muzero.selfplay.wins import only_wins
 
 BoolArray = npt.NDArray[np.bool_]
 RowArray = npt.NDArray[np.intp]
@@ -137,6 +138,11 @@ class MoveSearcher:
                 "selfplay.fast_simulations"
             )
         self._reuses = config.reuse_subtree
+        self._finds_wins = (
+            config.finds_wins
+            and settings.winning_return is not None
+            and not (settings.num_chance_outcomes or self._reuses)
+        )
         self._tries_each_once = config.max_depth == 1 and settings.kind == "gumbel"
         # The steps of a small latent model take less time than the calls.
         is_latent = isinstance(model, LocalModel) and model.has_learned_states
@@ -185,10 +191,12 @@ class MoveSearcher:
         if len(batch) < len(legal):
             observation, legal = observation[batch], legal[batch]
         self._count_roots(len(batch))
+        states = states_of(batch)
         if isinstance(self.search, Lookahead):
-            states = states_of(batch)
             return self._look_ahead(self.search, observation, legal, states, rng, num_simulations)
-        root = plant_roots(self.model, observation, states_of(batch), legal)
+        root = plant_roots(self.model, observation, states, legal)
+        if self._finds_wins and isinstance(self.model, RulesModel) and states is not None:
+            legal = only_wins(self.model.rules, states, legal, root.value, self._settings)
         if self._revisits is not None:
             self._memories[batch] = self._revisits.begin(self._memories[batch], root.value)
         is_needed = np.isin(batch, rows) if self._reuses else np.ones(len(batch), np.bool_)

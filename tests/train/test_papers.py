@@ -30,6 +30,7 @@ NO_ADDITIONS = {
     "selfplay.opening_fraction": 0.0,
     "selfplay.fork_fraction": 0.0,
     "selfplay.epsilon": 0.0,
+    "selfplay.finds_wins": False,
     "selfplay.model_check_fraction": 0.0,
     "targets.td_lambda": 1.0,
     "replay.use_symmetries": False,

@@ -167,6 +167,10 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
             f"gatekeeping.interval is {config.gatekeeping.interval}, and self-play takes weights "
             "when they are accepted",
         )
+    if search.dynamics != "rules" and not search.switches_dynamics:
+        yield ("selfplay.finds_wins",), f"search.dynamics is {search.dynamics}"
+    elif config.selfplay.reuse_subtree:
+        yield ("selfplay.finds_wins",), "selfplay.reuse_subtree is true"
     if config.selfplay.full_search_fraction == 1:
         yield ("selfplay.fast_simulations",), "selfplay.full_search_fraction is 1"
     if config.evaluation.num_simulations == 0:

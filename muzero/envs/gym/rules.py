@@ -213,6 +213,15 @@ class GymRules:
             np.ones(len(samples), np.bool_),
         )
 
+    def final_rewards(self, states: Sequence[GymState], actions: Sequence[list[int]]) -> FloatArray:
+        """Returns the reward of each move that ends its game, and minus infinity for the others."""
+        outcomes = (
+            self.step(state, action, derived_key(state.key, 0), is_last=True)
+            for state, own in zip(map(self.copy, states), actions, strict=True)
+            for action in own
+        )
+        return np.array([-np.inf if x.turn else x.reward for x in outcomes], np.float32)
+
     def act(self, states: Sequence[GymState], actions: Sequence[int]) -> Afterstates:
         """Samples the outcomes of the legal `actions[n]` from `states[n]`."""
         draws = [Draws(self.num_outcomes, state.key) for state in states]

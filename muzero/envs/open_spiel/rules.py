@@ -113,6 +113,22 @@ class OpenSpielRules:
             np.array(is_sampled),
         )
 
+    def final_rewards(
+        self, states: Sequence[pyspiel.State], actions: Sequence[list[int]]
+    ) -> FloatArray:
+        """Returns the reward of each move that ends its game, and minus infinity for the others."""
+        rewards = []
+        for state, own in zip(states, actions, strict=True):
+            mover = state.current_player()
+            if self._frames.numbering.mirror is not None:
+                own = self._frames.numbering.actions(own, mover).tolist()
+            before = 0.0 if self._rewards_at_end else returns_of(state)[mover]
+            rewards += [
+                returns_of(child)[mover] - before if child.is_terminal() else -np.inf
+                for child in map(state.child, own)
+            ]
+        return np.array(rewards, np.float32)
+
     def act(self, states: Sequence[pyspiel.State], actions: Sequence[int]) -> Afterstates:
         """Plays the legal `actions[n]` from `states[n]`, up to the chance event."""
         afterstates = self._afterstates(states, actions)

@@ -44,6 +44,8 @@ DEEPENING_SIMULATIONS = 16
 """Of an agent that values every move. They cost at least as much as a tree's 64."""
 TREE_SIMULATIONS = 8
 """Of the evaluations during training. Self-play begins with as many."""
+WIDE_GAME = 2 * TREE_SIMULATIONS
+"""With more legal moves than this, self-play's search overlooks most of them."""
 
 
 def fit_channels(command: Command) -> Command:
@@ -80,13 +82,26 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
             f"random games last {task.game_length:.0f} moves",
         )
     if follows_rule:
-        command = fit_switching(command, spec, task)
+        command = _fit_wins(fit_switching(command, spec, task), task)
     command = _fit_search(_fit_capacity(command, spec), spec, task)
     if follows_rule or (isinstance(config.env, GymConfig) and "experiment" not in command.given):
         command = fit_evaluation(command, spec)
     if not follows_rule:
         return command
     return _fit_schedule(_fit_evaluation_search(command), spec, task)
+
+
+def _fit_wins(command: Command, task: TaskDescription) -> Command:
+    """Tries all moves for a win if the search covers few of them, and a move costs little."""
+    config, search = command.config, command.config.search
+    may_use_rules = search.dynamics == "rules" or search.switches_dynamics
+    has_tree = 1 not in (search.max_depth, config.selfplay.max_depth) and not task.has_chance
+    is_wide = task.branching_factor > WIDE_GAME
+    is_compiled = isinstance(config.env, OpenSpielConfig)  # in Python, it triples a move's time
+    if not (may_use_rules and has_tree and is_wide and is_compiled) or config.data.offline:
+        return command
+    reason = f"a search of few of the {task.branching_factor:.0f} legal moves misses most wins"
+    return command.choose({"selfplay.finds_wins": True}, reason)
 
 
 def _fit_evaluation_search(command: Command) -> Command:
