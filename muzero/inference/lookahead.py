@@ -147,16 +147,28 @@ class Lookahead:
         settings = self.settings
         if settings.winning_return is None:
             return np.zeros_like(moves.exists)
-        winning = settings.winning_return * (1.0 - max(settings.win_tolerance, ROUNDING))
         ends = (results.discount == 0.0) | (settings.win_tolerance > 0.0)
         paid = np.bincount(results.move, results.weight * results.reward * ends)
         reward = moves.padded(paid * ~results.is_sampled, 0.0)  # a gamble may win in every draw
-        best = reward.max(axis=1, keepdims=True)
-        wins: BoolArray = (reward >= winning) & (reward >= best * (1.0 - ROUNDING))
-        if not settings.win_is_highest:
-            estimate = moves.padded(results.qvalues(), -np.inf).max(axis=1, keepdims=True)
-            wins &= estimate <= best + ESTIMATE_MARGIN * settings.winning_return
-        return wins
+        estimate = moves.padded(results.qvalues(), -np.inf).max(axis=1)
+        return best_wins(reward, estimate, settings)
+
+
+def best_wins(reward: FloatArray, estimate: FloatArray, settings: SearchSettings) -> BoolArray:
+    """Returns `[n, K]` the winning moves with the highest final `reward` `[n, K]`.
+
+    Args:
+        estimate: `[n]` the values of the positions. In a game of points, one that promises clearly
+            more than its best reward has no winning move.
+    """
+    winning = settings.winning_return
+    assert winning is not None
+    least = winning * (1.0 - max(settings.win_tolerance, ROUNDING))
+    best = reward.max(axis=1, keepdims=True)
+    wins: BoolArray = (reward >= least) & (reward >= best * (1.0 - ROUNDING))
+    if not settings.win_is_highest:
+        wins &= estimate[:, None] <= best + ESTIMATE_MARGIN * winning
+    return wins
 
 
 def softmax(logits: FloatArray) -> FloatArray:

@@ -6,16 +6,14 @@ often ends in a draw or a loss that says nothing about its positions.
 Shapes: `n` positions, `A` actions.
 """
 
-import math
 from collections.abc import Sequence
 
 import numpy as np
 
 from mcts import SearchSettings
 from mcts.base import BoolArray, FloatArray
-from mcts.search import ESTIMATE_MARGIN, ROUNDING
 from muzero.envs.states import GameRules, State
-from muzero.inference.lookahead import LegalMoves
+from muzero.inference.lookahead import LegalMoves, best_wins
 
 
 def only_wins(
@@ -28,19 +26,14 @@ def only_wins(
     """Returns `legal` `[n, A]`, restricted to the best winning moves where there are any.
 
     Args:
-        value: `[n]` the network's values. In a game of points, a position that promises clearly
-            more than its winning move keeps all moves.
+        value: `[n]` the network's values, which are the estimates of `best_wins`.
     """
     moves = LegalMoves(legal)
     reward = moves.padded(rules.final_rewards(states, moves.lists()), -np.inf)
-    best = reward.max(axis=1)
-    winning = settings.winning_return or math.inf
-    is_won = best >= winning * (1.0 - ROUNDING)
-    if not settings.win_is_highest:
-        is_won &= value <= best + ESTIMATE_MARGIN * winning
+    wins = best_wins(reward, value, settings)
 
-    rows, slots = np.nonzero(is_won[:, None] & (reward == best[:, None]))
+    rows, slots = np.nonzero(wins)
     allowed = legal.copy()
-    allowed[is_won] = False
+    allowed[rows] = False
     allowed[rows, moves.actions[rows, slots]] = True
     return allowed
